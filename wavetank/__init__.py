@@ -83,6 +83,10 @@ if TYPE_CHECKING:
     from wavetank.model.api.storage import PersistentVolume as PersistentVolume
     from wavetank.model.api.storage import StorageClass as StorageClass
     from wavetank.model.api.storage import CSINode as CSINode
+    from wavetank.model.api.devices import DeviceClass as DeviceClass
+    from wavetank.model.api.devices import ResourceClaim as ResourceClaim
+    from wavetank.model.api.devices import ResourceClaimTemplate as ResourceClaimTemplate
+    from wavetank.model.api.devices import ResourceSlice as ResourceSlice
     from wavetank.model.api.quota import ResourceQuota as ResourceQuota
     from wavetank.model.api.quota import LimitRange as LimitRange
     from wavetank.model.api.quota import PriorityClass as PriorityClass

@@ -12,6 +12,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.claims import class_name, class_of, waits_for_a_pod
 from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.devices import claim_references
 from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -119,10 +120,12 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
     placed = [
         (p, str(p.spec.node_name)) for p in all_pods if p.spec.node_name and not is_terminal(p)
     ]
+    devices = ", ".join(key for _, key in claim_references(pod.metadata.namespace, pod.spec))
     nodes_by_reason = Counter(
         "node(s) were unschedulable"
         if node.spec.unschedulable
         else find_unfit_reason(pod, node, nodes, placed)
+        or (devices and f"the devices of claim {devices} cannot be allocated")
         or ("the pod's volume is not accessible" if any(claims_of(pod)) else "the pod fits")
         for node in nodes.values()
     )

@@ -65,6 +65,13 @@ def _limits(item: Rest) -> Rest:
     return item
 
 
+def _device_request(request: Rest) -> Rest:
+    """Default a request for devices to an exact count of one."""
+    request = completed(request, {"allocationMode": "ExactCount"})
+    is_uncounted = request["allocationMode"] == "ExactCount" and not request.get("count")
+    return request.set("count", 1) if is_uncounted else request
+
+
 def _policy(type: str, value: int) -> Rest:
     return FrozenMap({"type": type, "value": value, "periodSeconds": 15})
 
@@ -145,6 +152,8 @@ DEFAULTS: Mapping[str, _Defaults] = {
     ),
     "networking/v1/IngressClassParametersReference": FrozenMap({"scope": "Cluster"}),
     "core/v1/LimitRangeItem": _limits,
+    "resource/v1/ExactDeviceRequest": _device_request,
+    "resource/v1/DeviceSubRequest": _device_request,
     "batch/v1/PodFailurePolicyOnPodConditionsPattern": FrozenMap({"status": "True"}),
     "admissionregistration/v1/ValidatingWebhook": _HOOK,
     "admissionregistration/v1/MutatingWebhook": _HOOK.set("reinvocationPolicy", "Never"),

@@ -5,9 +5,12 @@ These entries are part of the table in ``rows`` and follow its conventions.
 
 from __future__ import annotations
 
+from typing import Any
+
 from wavetank.model.api import (
     access,
     defaults,
+    devices,
     endpoints,
     network_policy,
     runtime_class,
@@ -15,8 +18,15 @@ from wavetank.model.api import (
 )
 from wavetank.model.api.kind import row
 from wavetank.model.api.storage import CSINode
-from wavetank.model.api.validation import path_segment_name
+from wavetank.model.api.validation import Rule, nothing, path_segment_name
 from wavetank.model.api.workloads import ReplicationController
+
+_DEVICE_ROWS: tuple[tuple[str, Any, Rule], ...] = (
+    ("deviceclasses", devices.DeviceClass, nothing),
+    ("resourceclaims", devices.ResourceClaim, devices.claim_is_good),
+    ("resourceclaimtemplates", devices.ResourceClaimTemplate, devices.claim_is_good),
+    ("resourceslices", devices.ResourceSlice, devices.slice_is_good),
+)
 
 CARRIED = (
     row(
@@ -103,6 +113,7 @@ CARRIED = (
         gone="extensions/v1beta1",
         defaults=network_policy.with_directions,
         validate=network_policy.network_policy,
+        acted_on=True,
         has_generation=True,
     ),
     row(
@@ -116,6 +127,22 @@ CARRIED = (
         validate_change=network_policy.ingress_class_change,
         namespaced=False,
         has_generation=True,
+    ),
+    *(
+        row(
+            devices.GROUP,
+            plural,
+            cls,
+            subresources="status" * (cls is devices.ResourceClaim),
+            defaults=devices.with_request_defaults,
+            validate=validate,
+            immutable="spec" * (cls.kind in devices.CLAIM_KINDS),
+            namespaced=cls.kind in devices.CLAIM_KINDS,
+            has_generation=cls.kind not in devices.CLAIM_KINDS,
+            acted_on=True,
+            returns_deleted=True,
+        )
+        for plural, cls, validate in _DEVICE_ROWS
     ),
 )
 """One table entry per kind."""

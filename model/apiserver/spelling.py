@@ -85,7 +85,7 @@ def _inside(name: str) -> Mapping[str, str]:
     return {
         key: inner
         for key, inner in found.items()
-        if "/" in inner and not inner.endswith("JSONSchemaProps")
+        if "/" in inner and not inner.startswith("{}") and not inner.endswith("JSONSchemaProps")
         if inner == _METADATA or unset(inner) or _inside(inner)
     }
 

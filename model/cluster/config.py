@@ -163,6 +163,8 @@ class KubeConfig:
       client-side ``merge`` or ``strategic`` patch, or as a server-side ``apply``.
     - ``extra_controllers``: optional controllers to run in addition to ``controllers``.
     - ``quorums``: by image, how many pods must run and find each other before one becomes ready.
+    - ``counts_devices``: the scheduler counts the devices that pods claim even if the initial
+      objects include no DRA object, because clients may create them.
     """
 
     nodes: tuple[Node, ...] = (
@@ -207,3 +209,4 @@ class KubeConfig:
     )
     extra_controllers: tuple[str, ...] = ()
     quorums: FrozenMap[str, int] = FrozenMap()
+    counts_devices: bool = False

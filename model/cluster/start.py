@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.node import Node
@@ -142,6 +143,8 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
     """Return whether an optional stream matters in this configuration, and so needs informers."""
     if stream in OF_VOLUMES:
         return binds_claims(config)
+    if stream in DEVICE_KINDS:
+        return config.counts_devices or any(kind in DEVICE_KINDS for kind in kinds)
     if stream in OF_SPREADING:
         return bool(config.schedulers)
     if stream == "Namespace" and any(each.kind == stream for each in config.patches):

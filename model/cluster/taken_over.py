@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import cache
 
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.node import READY, Node
@@ -74,6 +75,8 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
         name = kubelet_of(node)
         processes[name] = Process(name, Memory(has_begun=True), up=not machine.gone)
     streams = [(n, each) for n in processes for each in (*cast[n].watches, *cast[n].may_watch)]
+    if not any(map(listed, DEVICE_KINDS)):
+        streams = [each for each in streams if each[1] not in DEVICE_KINDS]
     informers: dict[str, dict[ProcessName, Informer]] = {}
     for name, stream in streams:
         objects = listed(stream)

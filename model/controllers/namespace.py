@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.devices import CLAIM_KINDS
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
@@ -51,8 +52,9 @@ ALL_IS_WELL = {
 
 
 def kinds_in_namespaces(view: View) -> Iterator[str]:
-    """Yield all namespaced kinds, including custom ones."""
-    yield from (row.name for row in ROWS if row.namespaced)
+    """Yield all namespaced kinds, including custom ones. DRA's kinds count only if watched."""
+    absent = set(CLAIM_KINDS).difference(view.kinds)
+    yield from (row.name for row in ROWS if row.namespaced and row.name not in absent)
     for definition in view.list(CustomResourceDefinition):
         yield from (row.name for _, row in defined_kinds(definition) if row.namespaced)
 
@@ -159,4 +161,5 @@ NAMESPACES = Controller(
     reconcile=reconcile,
     keys=_keys,
     for_kinds=(Namespace.kind,),
+    may_watch=CLAIM_KINDS,
 )

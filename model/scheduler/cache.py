@@ -14,6 +14,7 @@ from wavetank.model.client.index import Cache
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.same import once
+from wavetank.model.scheduler.devices import Devices
 from wavetank.model.scheduler.memory import Assumed, Memory
 from wavetank.model.scheduler.snapshot import (
     NodeInfo,
@@ -24,6 +25,8 @@ from wavetank.model.scheduler.snapshot import (
     with_pods,
 )
 from wavetank.model.scheduler.storage import storage_of
+
+_NO_DEVICES = Devices()
 
 
 def assumed_pod_expired(bound_at: int, now: int) -> bool:
@@ -63,6 +66,8 @@ def snapshot_of(view: View, memory: Memory) -> Snapshot:
         around = _around(*other_caches)
         snapshot = evolve(around, nodes=snapshot.nodes, has_affinity=snapshot.has_affinity)
         snapshot = snapshot if "StorageClass" in view.kinds else evolve(snapshot, storage=None)
+        if snapshot.devices is None and "ResourceSlice" in view.kinds:
+            snapshot = evolve(snapshot, devices=_NO_DEVICES)
     assumed = current(view, memory, view.now).assumed
     placements = [(pods[key].obj, each.node_name) for key, each in assumed.items()]
     return with_assumed(snapshot, placements) if placements else snapshot

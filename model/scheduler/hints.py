@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import matches
@@ -152,3 +153,9 @@ def volumes_move(pod: Pod, event: WatchEvent) -> bool:
 def a_volume_is_free(pod: Pod, event: WatchEvent) -> bool:
     """Return whether claims or attach limits changed, a node was added, or a pod left."""
     return event.kind in OF_STORAGE or _a_node_comes(event) or a_pod_leaves(pod, event)
+
+
+def a_device_is_free(pod: Pod, event: WatchEvent) -> bool:
+    """Return whether a DRA object or a node's labels changed, or a pod left."""
+    has_new_labels = _differs(event, Node.kind, lambda it: it.metadata.labels)
+    return event.kind in DEVICE_KINDS or has_new_labels or a_pod_leaves(pod, event)

@@ -13,7 +13,16 @@ from wavetank.model.api.pod import Pod, is_gated
 from wavetank.model.apiserver.requests import Bind, Response
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler import affinity, filters, hints, scores, scoring, spread, volumes
+from wavetank.model.scheduler import (
+    affinity,
+    devices,
+    filters,
+    hints,
+    scores,
+    scoring,
+    spread,
+    volumes,
+)
 from wavetank.model.scheduler.config import ProfileConfig
 from wavetank.model.scheduler.plugin import Binding, Plugin
 from wavetank.model.scheduler.refusal import Refusal, never
@@ -130,6 +139,12 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             normalize=lambda raw: scores.stretched(raw, min(raw), max(raw)),
             weight=2,
             hint=lambda *inputs: hints.neighbours_change(*inputs),
+        ),
+        Plugin(
+            "DynamicResources",
+            pre_filter=lambda *inputs: devices.claims_wanted(*inputs),
+            filter=lambda *inputs: devices.dynamic_resources(*inputs),
+            hint=lambda *inputs: hints.a_device_is_free(*inputs),
         ),
         Plugin(PREEMPTION),
         Plugin(

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.asks import Enqueue, Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller
@@ -114,7 +115,7 @@ def scheduler(
         observe=lambda *seen: follow(*seen),
         may_watch=(
             *("PodDisruptionBudget", "PersistentVolumeClaim", "PersistentVolume", "StorageClass"),
-            *("CSINode", "Namespace", *OF_SPREADING),
+            *("CSINode", "Namespace", *OF_SPREADING, *DEVICE_KINDS),
         ),
         configured=configured,
         wakes=lambda *seen: queue.woken(*seen),

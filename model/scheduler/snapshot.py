@@ -16,6 +16,7 @@ from typing import Any
 
 from attrs import field
 
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import (
@@ -33,6 +34,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
+from wavetank.model.scheduler.devices import Devices, devices_of
 from wavetank.model.scheduler.storage import Storage, storage_of
 from wavetank.model.scheduler.terms import Namespaces, Term, terms_of
 from wavetank.model.values import frozen
@@ -188,6 +190,7 @@ class Snapshot:
     - ``storage``: claims and volumes, or None if no controller binds them.
     - ``namespaces``: the labels of each namespace.
     - ``has_affinity``: False only if no pod has an affinity, which allows a fast path.
+    - ``devices``: the DRA objects, or None if devices are not counted.
     """
 
     nodes: tuple[NodeInfo, ...]
@@ -196,6 +199,7 @@ class Snapshot:
     owners: Mapping[tuple[str, str, str], LabelSelector | None] = FrozenMap()
     namespaces: Namespaces = FrozenMap()
     has_affinity: bool = field(default=True, eq=False)
+    devices: Devices | None = None
 
     def named(self, name: str) -> NodeInfo | None:
         """Return the node with this name, or None."""
@@ -230,9 +234,11 @@ def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
     for obj in objects:
         by_kind[obj.kind].append(obj)
     has_storage = not by_kind.keys().isdisjoint(("PersistentVolume", "StorageClass", "CSINode"))
+    has_devices = not by_kind.keys().isdisjoint(DEVICE_KINDS)
     return evolve(
         take_snapshot(by_kind["Node"], by_kind["Pod"], by_kind["Service"]),
         storage=storage_of(chain(*by_kind.values()), is_whole=False) if has_storage else None,
+        devices=devices_of(chain(*by_kind.values())) if has_devices else None,
         owners={
             (each.kind, each.metadata.namespace, each.metadata.name): each.spec.selector
             for each in (*by_kind["ReplicaSet"], *by_kind["StatefulSet"])

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from wavetank.invariants.plurals import format_count
+from wavetank.inventory.devices import device_objects
 from wavetank.inventory.failing_containers import failing_images
 from wavetank.inventory.installation import as_initial_object, as_installed, is_initial_object
 from wavetank.inventory.kinds import (
@@ -26,6 +27,7 @@ from wavetank.inventory.placeholders import (
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, workloads_of
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.spec_changes import generate_versions
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.values import frozen
@@ -42,7 +44,9 @@ def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
     objects = [
         as_initial_object(scaled.get(kind_and_key_of(o), o))
         for o in filter(is_initial_object, manifests.objects)
+        if o.kind not in DEVICE_KINDS
     ]
+    objects += map(as_initial_object, device_objects(manifests, nodes))
     objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
     images = sorted(
         {

@@ -32,6 +32,7 @@ from wavetank.invariants.feasibility.problem import (
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.inventory.admission import SHAPE_FIELDS, Admission
 from wavetank.inventory.creation import Creation, PodCreator, is_unapplied
+from wavetank.inventory.devices import DeviceResources
 from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads, daemon_sets_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
@@ -64,6 +65,7 @@ class PodDemand:
     """The inventory as ``feasible`` and ``check`` see it: what is to be placed on these nodes.
 
     - ``problem``: the input to the feasibility solver.
+    - ``devices``: the translation of device claims into resources of that problem.
     - ``pods``: the Pods of the input.
     - ``strays``: for each pod bound to a node that the input lacks, that node's name. Such pods are
       treated as pending.
@@ -75,7 +77,8 @@ class PodDemand:
     """
 
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
-        self.manifests, self.nodes = manifests, list(map(_with_hostname, nodes))
+        self.manifests, self.devices = manifests, DeviceResources(manifests, nodes)
+        self.nodes = [self.devices.with_capacity(_with_hostname(each)) for each in nodes]
         self.admission, self.storage = Admission(manifests), StorageIndex(manifests.objects)
         self.workloads = tuple(
             each for each in all_workloads(manifests) if each.kind in REPLICATED_KINDS
@@ -100,7 +103,7 @@ class PodDemand:
             [group for _, group in self.lacking],
             whole=True,
             storage=self.storage,
-            admit=self.admission.admit,
+            admit=self._admit,
         )
         self.refused: list[str] = []
         self.daemon_steps = [step for each in self.daemons for step in self._daemon_steps(each)]
@@ -111,6 +114,9 @@ class PodDemand:
         if self.admission.has_policy:
             created = self._create_pods(alike.values())
             self.rejected = {title: each for title, each in created if each.rejections}
+
+    def _admit(self, group: PodGroup, is_new: bool) -> PodGroup:
+        return self.devices.with_requests(self.admission.admit(group, is_new))
 
     def _create_pods(self, by_labels: Iterable[list[Pod]]) -> Iterator[tuple[str, Creation]]:
         """Charge the existing pods and create the others. Yield the result by workload or pod.
@@ -249,7 +255,7 @@ class PodDemand:
 
     def template(self, workload: Workload, count: int, revision: str) -> PodGroup:
         """Return a group of ``count`` new pods of the workload, as the scheduler sees them."""
-        group = self.admission.admit(self._written(workload, count, revision), True)
+        group = self._admit(self._written(workload, count, revision), True)
         return with_claims(group, self.storage)
 
     def _written(self, workload: Workload, count: int, revision: str, pod: str = "") -> PodGroup:

@@ -32,6 +32,7 @@ from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS, may_creat
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.kinds import causes_of, defined_kinds, find_kind, kind_named
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.objects import Defined, as_stored, decode_object
@@ -57,12 +58,18 @@ from wavetank.support.namespaces import current_namespace
 ErrorFilter = Callable[[Cause], bool]
 """A predicate that returns True for a validation error that should be tolerated."""
 
-_FULLY_READ_CLASSES = (CustomResourceDefinition, LimitRange, PodDisruptionBudget, ResourceQuota)
+_FULLY_READ_CLASSES = (
+    *(KINDS[kind].cls for kind in (*DEVICE_KINDS, "NetworkPolicy")),
+    CustomResourceDefinition,
+    LimitRange,
+    PodDisruptionBudget,
+    ResourceQuota,
+)
 """Classes whose untyped fields the API server reads, so they are not reported as ignored."""
 
 _USED_UNTYPED_FIELDS = re.compile(
-    r"\b(volumes|hostNetwork|serviceAccount(Name)?|(priority|runtime)ClassName)$"
-    r"|\b((mis)?matchLabelKeys|preemptionPolicy)$"
+    r"\b(volumes|hostNetwork|dns(Policy|Config)|hostAliases|serviceAccount(Name)?|(priority|runtime)ClassName)$"
+    r"|\b((mis)?matchLabelKeys|preemptionPolicy|resourceClaims|resources\.claims)$"
     r"|^spec\.((ex|in)ternalTrafficPolicy|sessionAffinity(Config)?|trafficDistribution)$"
     r"|\b(containers|initContainers)\."
     r"(env|envFrom|lifecycle|startupProbe|volumeMounts"

@@ -47,7 +47,7 @@ PLUGIN_ARGUMENTS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
 }
 """For each plugin argument, the profile field that it sets and the function that parses it."""
 
-UNMODELLED_PLUGINS = ("PrioritySort", "DynamicResources")
+UNMODELLED_PLUGINS = ("PrioritySort",)
 
 
 def read_scheduler_config(path: Path) -> SchedulerConfig:

@@ -58,7 +58,7 @@ def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
 
 def empty_cluster() -> KubeConfig:
     """Return a cluster of three empty nodes with capacity for ten pods each."""
-    return with_namespaces(KubeConfig(objects=()))
+    return with_namespaces(KubeConfig(objects=(), counts_devices=True))
 
 
 def load_cluster_config(paths: Sequence[str]) -> KubeConfig:
@@ -194,7 +194,7 @@ def serving(
     Raises ``BadInput`` for invalid arguments.
     """
     pace = TimeMode.parse(time)
-    config = config or load_cluster_config(paths)
+    config = evolve(config or load_cluster_config(paths), counts_devices=True)
     if pace.is_real and not config.begins:
         config = evolve(config, begins=format_time(int(now())))
     chosen = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)

@@ -271,6 +271,13 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         Column("Drivers", lambda data, now: len(get_path(data, "spec.drivers") or ())),
         AGE,
     ),
+    "ResourceSlice": (
+        NAME,
+        text_column("Node", "spec.nodeName", ""),
+        text_column("Driver", "spec.driver", ""),
+        text_column("Pool", "spec.pool.name", ""),
+        AGE,
+    ),
     "RuntimeClass": (NAME, text_column("Handler", "handler", ""), AGE),
     "Role": (NAME, _CREATED),
     "ClusterRole": (NAME, _CREATED),

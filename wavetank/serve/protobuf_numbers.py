@@ -144,6 +144,10 @@ core/v1/DownwardAPIProjection items=1
 core/v1/DownwardAPIVolumeFile path=1 fieldRef=2* resourceFieldRef=3* mode=4* user=5*:int64
 core/v1/DownwardAPIVolumeSource items=1 defaultMode=2* defaultUser=3*:int64
 core/v1/EmptyDirVolumeSource medium=1 sizeLimit=2* mode=3*:int32
+core/v1/EndpointAddress ip=1 hostname=3 nodeName=4* targetRef=2*
+core/v1/EndpointPort name=1 port=2 protocol=3 appProtocol=4*
+core/v1/EndpointSubset addresses=1 notReadyAddresses=2 ports=3
+core/v1/Endpoints metadata=1 subsets=2
 core/v1/EnvFromSource prefix=1 configMapRef=2* secretRef=3*
 core/v1/EnvVar name=1 value=2 valueFrom=3*
 core/v1/EnvVarSource fieldRef=1* resourceFieldRef=2* configMapKeyRef=3* secretKeyRef=4* fileKeyRef=5*
@@ -254,6 +258,10 @@ core/v1/ProjectedVolumeSource sources=1 defaultMode=2* defaultUser=3*:int64
 core/v1/QuobyteVolumeSource registry=1 volume=2 readOnly=3 user=4 group=5 tenant=6
 core/v1/RBDPersistentVolumeSource monitors=1 image=2 fsType=3 pool=4 user=5 keyring=6 secretRef=7* readOnly=8
 core/v1/RBDVolumeSource monitors=1 image=2 fsType=3 pool=4 user=5 keyring=6 secretRef=7* readOnly=8
+core/v1/ReplicationController metadata=1 spec=2 status=3
+core/v1/ReplicationControllerCondition type=1 status=2 lastTransitionTime=3 reason=4 message=5
+core/v1/ReplicationControllerSpec replicas=1* minReadySeconds=4 selector=2 template=3*
+core/v1/ReplicationControllerStatus replicas=1 fullyLabeledReplicas=2 readyReplicas=4 availableReplicas=5 observedGeneration=3 conditions=6
 core/v1/ResourceClaim name=1 request=2
 core/v1/ResourceFieldSelector containerName=1 resource=2 divisor=3
 core/v1/ResourceHealth resourceID=1 health=2 message=6*
@@ -366,6 +374,49 @@ rbac/v1/Role metadata=1 rules=2
 rbac/v1/RoleBinding metadata=1 subjects=2 roleRef=3
 rbac/v1/RoleRef apiGroup=1 kind=2 name=3
 rbac/v1/Subject kind=1 apiGroup=2 name=3 namespace=4
+resource/v1/AllocatedDeviceStatus driver=1 pool=2 device=3 shareID=7* conditions=4 data=5* networkData=6*
+resource/v1/AllocationResult devices=1 nodeSelector=3* allocationTimestamp=5*
+resource/v1/CELDeviceSelector expression=1
+resource/v1/CapacityRequestPolicy default=1* validValues=3 validRange=4*
+resource/v1/CapacityRequestPolicyRange min=1* max=2* step=3*
+resource/v1/CapacityRequirements requests=1
+resource/v1/Counter value=1
+resource/v1/CounterSet name=1 counters=2
+resource/v1/Device name=1 attributes=2 capacity=3 consumesCounters=4 nodeName=5* nodeSelector=6* allNodes=7* taints=8 bindsToNode=9* bindingConditions=10 bindingFailureConditions=11 allowMultipleAllocations=12* nodeAllocatableResources=14:{}resource/v1/NodeAllocatableResource
+resource/v1/DeviceAllocationConfiguration source=1 requests=2 deviceConfiguration=3+:resource/v1/DeviceConfiguration
+resource/v1/DeviceAllocationResult results=1 config=2
+resource/v1/DeviceAttribute int=2* bool=3* string=4* version=5* ints=6 bools=7 strings=8 versions=9
+resource/v1/DeviceCapacity value=1 requestPolicy=2*
+resource/v1/DeviceClaim requests=1 constraints=2 config=3
+resource/v1/DeviceClaimConfiguration requests=1 deviceConfiguration=2+:resource/v1/DeviceConfiguration
+resource/v1/DeviceClass metadata=1 spec=2
+resource/v1/DeviceClassConfiguration deviceConfiguration=1+:resource/v1/DeviceConfiguration
+resource/v1/DeviceClassSpec selectors=1 config=2 extendedResourceName=4*
+resource/v1/DeviceConfiguration opaque=1*:resource/v1/OpaqueDeviceConfiguration
+resource/v1/DeviceConstraint requests=1 matchAttribute=2* distinctAttribute=3*
+resource/v1/DeviceCounterConsumption counterSet=1 counters=2 compatibilityGroups=3:[]string
+resource/v1/DeviceDerivedAttribute name=1:string expression=2:string
+resource/v1/DeviceRequest name=1 exactly=2* firstAvailable=3
+resource/v1/DeviceRequestAllocationResult request=1 driver=2 pool=3 device=4 adminAccess=5* tolerations=6 bindingConditions=7 bindingFailureConditions=8 shareID=9* consumedCapacity=10 skipNodeOperations=11:[]string
+resource/v1/DeviceSelector cel=1*
+resource/v1/DeviceSubRequest name=1 deviceClassName=2 selectors=3 allocationMode=4 count=5 tolerations=6 capacity=7* derivedAttributes=8:[]resource/v1/DeviceDerivedAttribute
+resource/v1/DeviceTaint key=1 value=2 effect=3 timeAdded=4*
+resource/v1/DeviceToleration key=1 operator=2 value=3 effect=4 tolerationSeconds=5*
+resource/v1/ExactDeviceRequest deviceClassName=1 selectors=2 allocationMode=3 count=4 adminAccess=5* tolerations=6 capacity=7* derivedAttributes=8:[]resource/v1/DeviceDerivedAttribute
+resource/v1/NetworkDeviceData interfaceName=1 ips=2 hardwareAddress=3
+resource/v1/NodeAllocatableMapping capacityKey=1*:string capacityMultiplier=2*:quantity deviceMultiplier=3*:quantity
+resource/v1/NodeAllocatableOverhead perPod=1*:quantity perContainer=2*:quantity
+resource/v1/NodeAllocatableResource mapping=3*:resource/v1/NodeAllocatableMapping overhead=4*:resource/v1/NodeAllocatableOverhead
+resource/v1/OpaqueDeviceConfiguration driver=1 parameters=2
+resource/v1/ResourceClaim metadata=1 spec=2 status=3
+resource/v1/ResourceClaimConsumerReference apiGroup=1 resource=3 name=4 uid=5
+resource/v1/ResourceClaimSpec devices=1
+resource/v1/ResourceClaimStatus allocation=1* reservedFor=2 devices=4
+resource/v1/ResourceClaimTemplate metadata=1 spec=2
+resource/v1/ResourceClaimTemplateSpec metadata=1 spec=2
+resource/v1/ResourcePool name=1 generation=2 resourceSliceCount=3
+resource/v1/ResourceSlice metadata=1 spec=2
+resource/v1/ResourceSliceSpec driver=1 pool=2 nodeName=3* nodeSelector=4* allNodes=5* devices=6 perDeviceNodeSelection=7* sharedCounters=8 partitionTypeAttribute=9*:string skipNodeOperations=10:[]string
 scheduling/v1/PriorityClass metadata=1 value=2 globalDefault=3 description=4 preemptionPolicy=5*
 scheduling/v1alpha3/TopologyConstraint key=1:string
 scheduling/v1alpha3/WorkloadPodGroupDisruptionMode single=1*:scheduling/v1alpha3/WorkloadPodGroupSingleDisruptionMode all=2*:scheduling/v1alpha3/WorkloadPodGroupAllDisruptionMode

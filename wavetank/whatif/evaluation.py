@@ -10,6 +10,7 @@ from attrs import define, evolve, field
 
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.assumptions import ASSUME_UNMANAGED_MOVE
+from wavetank.inventory.devices import list_unknown
 from wavetank.inventory.pod_index import Owner
 from wavetank.whatif import node_operations
 from wavetank.whatif.karpenter import find_disruption_warnings
@@ -190,8 +191,11 @@ class Evaluation:
         ]:
             facts.assume(ASSUME_UNMANAGED_MOVE, *bare)
         placed = (each.pod for each in steps if each.verb in ("move", "bind"))
+        manifests = facts.admission.manifests
         unknown = abbreviate_names(
-            key for key in placed if facts.pods[key].spec.rest.get("resourceClaims")
+            key
+            for key in placed
+            if any(list_unknown(manifests, key.partition("/")[0], facts.pods[key].spec))
         )
         answer.undecided = unknown and f"not evaluated: the resourceClaims of {unknown}"
 

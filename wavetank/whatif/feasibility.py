@@ -56,7 +56,9 @@ def _build_problem(
 
 def _has_other_filters(cluster: PlannedCluster) -> bool:
     """Return whether a plugin or profile filters nodes differently from the solver."""
-    configs = cluster.facts.config.profiles
+    configs, devices = cluster.facts.config.profiles, cluster.snapshot.devices
+    if devices is not None and devices.claims:
+        return True
     return any(p.filter or p.pre_enqueue for p in custom_plugins()) or any(
         each.added_affinity.required is not None
         or each.ignored_resources

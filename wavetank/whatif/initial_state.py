@@ -18,6 +18,7 @@ from wavetank.inventory.new_pods import replacement_spec_of, review_replacement
 from wavetank.inventory.pod_index import NODE_BOUND_OWNERS, Owner
 from wavetank.model.api.batch import Job, JobSpec
 from wavetank.model.api.claims import class_of, with_claim
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
@@ -67,7 +68,7 @@ READINESS_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
 JOB_BACKOFF_LIMIT = 10_000
 
 KINDS_WITH_RECOMPUTED_STATUS = ("PodDisruptionBudget", "ResourceQuota")
-KINDS_COPIED_UNCHANGED = ("Service", "Namespace", "CSINode")
+KINDS_COPIED_UNCHANGED = ("Service", "Namespace", "CSINode", *DEVICE_KINDS)
 CONTROLLERS_BY_KIND = {
     Job.kind: JOB,
     StatefulSet.kind: STATEFUL_SET,

@@ -17,6 +17,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.assumptions import ASSUME_STAYS_UNREADY, ASSUME_TERMINATED, find_assumptions
 from wavetank.inventory.creation import is_unapplied
+from wavetank.inventory.devices import device_objects, has_known_devices, list_device_assumptions
 from wavetank.inventory.installation import without_idle_hooks
 from wavetank.inventory.new_pods import (
     admitted_spec_of,
@@ -31,6 +32,7 @@ from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloa
 from wavetank.manifests import Manifests
 from wavetank.manifests.unmodelled_kinds import NODE_POOL
 from wavetank.model.api.carried import items_of
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, is_terminal
@@ -80,7 +82,7 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
     if manifests.passed_over:
         facts.assume("files that are not manifests are ignored", *manifests.passed_over)
     facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
-    others = tuple(obj for obj in manifests.objects if obj.kind not in (Pod.kind, Node.kind))
+    others = _with_devices(manifests, facts)
     workloads = [each for each in all_workloads(manifests) if _is_top_level(each)]
     facts.replicas = {
         _as_owner(w.template_of): w.replicas for w in workloads if w.kind in REPLICATED_KINDS
@@ -354,3 +356,14 @@ def _note_assumptions(cluster: PlannedCluster) -> None:
         facts.assume(
             f"during planning, the scheduler picks the best of {SAMPLED_NODES} feasible nodes"
         )
+
+
+def _with_devices(manifests: Manifests, facts: PodIndex) -> tuple[Any, ...]:
+    """Return the objects other than pods and nodes. DRA's count only if the devices are known."""
+    devices = device_objects(manifests, ()) if has_known_devices(manifests) else []
+    for kind in DEVICE_KINDS:
+        facts.objects[kind][:] = [obj for obj in devices if obj.kind == kind]
+    for what, name in list_device_assumptions(manifests) if devices else ():
+        facts.assume(what, name)
+    apart = (Pod.kind, Node.kind, *DEVICE_KINDS)
+    return (*(obj for obj in manifests.objects if obj.kind not in apart), *devices)

@@ -25,7 +25,13 @@ from wavetank.model.scheduler.storage import MIGRATED
 from wavetank.model.scheduler.volumes import DISKS
 
 DEFAULT_IMAGE = "app:1"
-KEPT_FIELDS = ("priorityClassName", "preemptionPolicy", "schedulingGates", "activeDeadlineSeconds")
+KEPT_FIELDS = (
+    "resourceClaims",
+    "priorityClassName",
+    "preemptionPolicy",
+    "schedulingGates",
+    "activeDeadlineSeconds",
+)
 DISK_VOLUME_SOURCES = frozenset(
     {"persistentVolumeClaim", *(each[0] for each in (*DISKS, *MIGRATED))}
 )

@@ -172,7 +172,7 @@ def clone_node(like: Node, name: str) -> Node:
 
 
 def add(likes: Sequence[str], cluster: PlannedCluster) -> None:
-    """Add a copy of each of these nodes, with the same DaemonSet pods and volume attach limits."""
+    """Add a copy of each node, with the same DaemonSet pods, devices and attach limits."""
     for like in likes:
         names = (f"{like}-new" + (f"-{number}" if number > 1 else "") for number in count(1))
         name = next(each for each in names if cluster.snapshot.named(each) is None)
@@ -180,6 +180,9 @@ def add(likes: Sequence[str], cluster: PlannedCluster) -> None:
         if storage is not None and like in storage.limits:
             limits = FrozenMap(storage.limits).set(name, storage.limits[like])
             cluster.snapshot = evolve(cluster.snapshot, storage=evolve(storage, limits=limits))
+        if (devices := cluster.snapshot.devices) is not None and like in devices.by_node:
+            devices = evolve(devices, by_node={**devices.by_node, name: devices.by_node[like]})
+            cluster.snapshot = evolve(cluster.snapshot, devices=devices)
         add_node(cluster, node, daemon_pods_for(cluster, like), ScheduleStep("add", name, why=like))
     if likes:
         cluster.settle()

@@ -13,6 +13,7 @@ from attrs import evolve
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.users import Cordon, Drain
 from wavetank.model.frozen_map import FrozenMap
@@ -106,6 +107,7 @@ def _reduce_cluster(base: PlannedCluster, problem: Blocker) -> PlannedCluster:
     objects = {
         kind: [e for e in facts.objects[kind] if key_of(e) in wanted[kind]] for kind in wanted
     }
+    objects |= {kind: facts.objects[kind] for kind in DEVICE_KINDS}
     namespaces = {owner.namespace for owner in members}
     objects["LimitRange"] = [
         each for each in facts.objects["LimitRange"] if each.metadata.namespace in namespaces

@@ -105,6 +105,13 @@ class SimulatedCluster(PlannedCluster):
         self.driver.add(Node(meta, info.node.spec, info.node.status))
         if limits is not None:
             self.driver.apply(evolve(limits, metadata=ObjectMeta(name, "")))
+        for number, each in enumerate(self.driver.plane.objects("ResourceSlice")):
+            if (spec := each.spec.rest).get("nodeName") == like:
+                pool = spec["pool"].set("name", f"{name}/{spec['pool']['name']}")
+                copy = evolve(each.spec, rest=spec.update({"nodeName": name, "pool": pool}))
+                self.driver.apply(
+                    evolve(each, metadata=ObjectMeta(f"{name}-{number}", ""), spec=copy)
+                )
         for pod in info.pods:
             self._make_daemon(pod, name)
 

@@ -52,14 +52,14 @@ def has_empty_spread_selector(pod: Pod) -> bool:
 def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether a scheduler must bind the pod if it passes the standard filters.
 
-    Pods that a custom plugin or a profile's own constraints may hold back are excluded. So are
+    Pods that a custom plugin, a profile or a device claim may hold back are excluded. So are
     those behind the nomination of a pod that a finalizer keeps: it ends only when that pod is gone
     (``eventhandlers.go``).
     """
     configs, name, key = plane.config.schedulers, pod.spec.scheduler_name, key_of(pod)
     if not needs_scheduling(pod) or name not in scheduler_names(configs):
         return False
-    if not any(map(is_scheduler, plane.processes)):
+    if pod.spec.rest.get("resourceClaims") or not any(map(is_scheduler, plane.processes)):
         return False
     if any(
         p.added_affinity.required

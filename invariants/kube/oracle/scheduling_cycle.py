@@ -172,6 +172,8 @@ class Attempt:
         """Return whether ``find_conflict`` knows every reason to reject the node."""
         if self.memory.plugins or not self.has_default_filters:
             return False
+        if self.pod.spec.rest.get("resourceClaims"):
+            return False
         node, (*_, pods) = self.nodes[name], self._passes(name, placed)
         if self.setting("release") == "1.20":  # it also rejects an overcommitted node
             requested = total_requests(each for each, on in pods if on == name)

@@ -94,6 +94,7 @@ networking/v1/HTTPIngressPath pathType
 networking/v1/IngressClassParametersReference scope
 networking/v1/IngressSpec ingressClassName
 networking/v1/NetworkPolicyPort endPort protocol
+resource/v1/DeviceAttribute bool int string version
 policy/v1/PodDisruptionBudgetSpec unhealthyPodEvictionPolicy
 scheduling/v1/PriorityClass preemptionPolicy
 storage/v1/StorageClass allowVolumeExpansion reclaimPolicy volumeBindingMode

@@ -363,6 +363,45 @@ rbac/v1/Role apiVersion:string kind:string metadata:meta/v1/ObjectMeta rules:[]r
 rbac/v1/RoleBinding apiVersion:string kind:string metadata:meta/v1/ObjectMeta roleRef!:rbac/v1/RoleRef subjects:[]rbac/v1/Subject
 rbac/v1/RoleRef # apiGroup:string kind!:string name!:string
 rbac/v1/Subject # apiGroup:string kind!:string name!:string namespace:string
+resource/v1/AllocatedDeviceStatus conditions:[]meta/v1/Condition@type data:any device!:string driver!:string networkData:resource/v1/NetworkDeviceData pool!:string shareID:string
+resource/v1/AllocationResult allocationTimestamp:time devices:resource/v1/DeviceAllocationResult nodeSelector:core/v1/NodeSelector
+resource/v1/CELDeviceSelector expression!:string
+resource/v1/CapacityRequestPolicy default:quantity validRange:resource/v1/CapacityRequestPolicyRange validValues:[]quantity
+resource/v1/CapacityRequestPolicyRange max:quantity min!:quantity step:quantity
+resource/v1/CapacityRequirements requests:{}quantity
+resource/v1/Counter value!:quantity
+resource/v1/CounterSet counters!:{}resource/v1/Counter name!:string
+resource/v1/Device allNodes:bool allowMultipleAllocations:bool attributes:{}resource/v1/DeviceAttribute bindingConditions:[]string bindingFailureConditions:[]string bindsToNode:bool capacity:{}resource/v1/DeviceCapacity consumesCounters:[]resource/v1/DeviceCounterConsumption name!:string nodeAllocatableResourceMappings:{}resource/v1/NodeAllocatableResourceMapping nodeName:string nodeSelector:core/v1/NodeSelector taints:[]resource/v1/DeviceTaint
+resource/v1/DeviceAllocationConfiguration opaque:resource/v1/OpaqueDeviceConfiguration requests:[]string source!:string
+resource/v1/DeviceAllocationResult config:[]resource/v1/DeviceAllocationConfiguration results:[]resource/v1/DeviceRequestAllocationResult
+resource/v1/DeviceAttribute bool:bool bools:[]bool int:int64 ints:[]int64 string:string strings:[]string version:string versions:[]string
+resource/v1/DeviceCapacity requestPolicy:resource/v1/CapacityRequestPolicy value!:quantity
+resource/v1/DeviceClaim config:[]resource/v1/DeviceClaimConfiguration constraints:[]resource/v1/DeviceConstraint requests:[]resource/v1/DeviceRequest
+resource/v1/DeviceClaimConfiguration opaque:resource/v1/OpaqueDeviceConfiguration requests:[]string
+resource/v1/DeviceClass apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:resource/v1/DeviceClassSpec
+resource/v1/DeviceClassConfiguration opaque:resource/v1/OpaqueDeviceConfiguration
+resource/v1/DeviceClassSpec config:[]resource/v1/DeviceClassConfiguration extendedResourceName:string selectors:[]resource/v1/DeviceSelector
+resource/v1/DeviceConstraint distinctAttribute:string matchAttribute:string requests:[]string
+resource/v1/DeviceCounterConsumption counterSet!:string counters!:{}resource/v1/Counter
+resource/v1/DeviceRequest exactly:resource/v1/ExactDeviceRequest firstAvailable:[]resource/v1/DeviceSubRequest name!:string
+resource/v1/DeviceRequestAllocationResult adminAccess:bool bindingConditions:[]string bindingFailureConditions:[]string consumedCapacity:{}quantity device!:string driver!:string pool!:string request!:string shareID:string tolerations:[]resource/v1/DeviceToleration
+resource/v1/DeviceSelector cel:resource/v1/CELDeviceSelector
+resource/v1/DeviceSubRequest allocationMode:string capacity:resource/v1/CapacityRequirements count:int64 deviceClassName!:string name!:string selectors:[]resource/v1/DeviceSelector tolerations:[]resource/v1/DeviceToleration
+resource/v1/DeviceTaint effect!:string key!:string timeAdded:time value:string
+resource/v1/DeviceToleration effect:string key:string operator:string tolerationSeconds:int64 value:string
+resource/v1/ExactDeviceRequest adminAccess:bool allocationMode:string capacity:resource/v1/CapacityRequirements count:int64 deviceClassName!:string selectors:[]resource/v1/DeviceSelector tolerations:[]resource/v1/DeviceToleration
+resource/v1/NetworkDeviceData hardwareAddress:string interfaceName:string ips:[]string
+resource/v1/NodeAllocatableResourceMapping allocationMultiplier:quantity capacityKey:string
+resource/v1/OpaqueDeviceConfiguration driver!:string parameters!:any
+resource/v1/ResourceClaim apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:resource/v1/ResourceClaimSpec status:resource/v1/ResourceClaimStatus
+resource/v1/ResourceClaimConsumerReference apiGroup:string name!:string resource!:string uid!:string
+resource/v1/ResourceClaimSpec devices:resource/v1/DeviceClaim
+resource/v1/ResourceClaimStatus allocation:resource/v1/AllocationResult devices:[]resource/v1/AllocatedDeviceStatus@driver,device,pool,shareID reservedFor:[]resource/v1/ResourceClaimConsumerReference@uid~uid^merge
+resource/v1/ResourceClaimTemplate apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:resource/v1/ResourceClaimTemplateSpec
+resource/v1/ResourceClaimTemplateSpec metadata:meta/v1/ObjectMeta spec!:resource/v1/ResourceClaimSpec
+resource/v1/ResourcePool generation!:int64 name!:string resourceSliceCount!:int64
+resource/v1/ResourceSlice apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:resource/v1/ResourceSliceSpec
+resource/v1/ResourceSliceSpec allNodes:bool devices:[]resource/v1/Device driver!:string nodeName:string nodeSelector:core/v1/NodeSelector perDeviceNodeSelection:bool pool!:resource/v1/ResourcePool sharedCounters:[]resource/v1/CounterSet
 scheduling/v1/PriorityClass apiVersion:string description:string globalDefault:bool kind:string metadata:meta/v1/ObjectMeta preemptionPolicy:string=PreemptLowerPriority|Never value:int32
 storage/v1/CSINode apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:storage/v1/CSINodeSpec
 storage/v1/CSINodeDriver allocatable:storage/v1/VolumeNodeResources name!:string nodeID!:string topologyKeys:[]string

@@ -26,7 +26,9 @@ from wavetank.inventory.assumptions import (
 )
 from wavetank.inventory.budgets import is_unready
 from wavetank.inventory.demand import PodDemand
+from wavetank.inventory.devices import list_device_assumptions, list_unknown
 from wavetank.model.api.container_validation import may_be_overcommitted
+from wavetank.model.api.devices import claim_references
 from wavetank.model.api.pod import Pod, PodSpec, is_active
 from wavetank.model.api.pod_requests import requests_of
 
@@ -60,8 +62,13 @@ def list_unevaluated(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     about: dict[str, list[str]] = defaultdict(list)
     skipped = {kind.partition(".")[0] for kind in wanted.manifests.skipped}
     for group in _groups_to_place(wanted, question):
-        if group.spec.rest.get("resourceClaims"):
-            about["resource claims (devices)"].append(group.name)
+        for what in list_unknown(wanted.manifests, group.namespace, group.spec):
+            about[what].append(group.name)
+        for reference in claim_references(group.namespace, group.spec):
+            if reference in wanted.devices.inexact:
+                about[wanted.devices.inexact[reference]].append(group.name)
+            if question.preempt:
+                about["preemption by pods that claim devices"].append(group.name)
         if group.spec.scheduler_name != "default-scheduler":
             about["custom schedulers"].append(group.spec.scheduler_name)
         for claim in group.claims:
@@ -155,6 +162,7 @@ def list_assumptions(wanted: PodDemand, question: Question) -> tuple[str, ...]:
         _pod_assumptions(wanted, question),
         _operation_assumptions(wanted, question),
         find_assumptions(wanted.nodes, wanted.pods),
+        list_device_assumptions(wanted.manifests),
     ):
         about[what].append(name)
     strays = format_count(len(wanted.strays), "pod")

@@ -1,0 +1,131 @@
+"""Dynamic resource allocation (DRA): its four kinds, with defaulting and validation.
+
+Models ``resource.k8s.io/v1`` (pkg/apis/resource). Validation covers the fields that the scheduler
+reads. CEL expressions are not compiled, so an invalid one is accepted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, ClassVar
+
+from wavetank.model.api.carried import items_of, text_of, with_defaults, within
+from wavetank.model.api.causes import INVALID, REQUIRED, Cause
+from wavetank.model.api.codec import filled
+from wavetank.model.api.label_validation import among, needed
+from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.wire import NOTHING, Rest
+from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
+
+GROUP = "resource.k8s.io"
+
+
+@frozen
+class DeviceClass:
+    """A DeviceClass, which selects devices for requests: ``metadata`` and ``spec``."""
+
+    kind: ClassVar[str] = "DeviceClass"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class ResourceClaim:
+    """A ResourceClaim, for devices that pods can share: ``metadata``, ``spec``, ``status``."""
+
+    kind: ClassVar[str] = "ResourceClaim"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class ResourceClaimTemplate:
+    """A ResourceClaimTemplate, which gives each pod its own claim: ``metadata`` and ``spec``."""
+
+    kind: ClassVar[str] = "ResourceClaimTemplate"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class ResourceSlice:
+    """A ResourceSlice, in which a driver publishes devices: ``metadata`` and ``spec``."""
+
+    kind: ClassVar[str] = "ResourceSlice"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+CLAIM_KINDS = (ResourceClaim.kind, ResourceClaimTemplate.kind)
+DEVICE_KINDS = (DeviceClass.kind, ResourceSlice.kind, *CLAIM_KINDS)
+
+
+def claim_spec(obj: Any) -> Rest:
+    """Return the spec of a claim, or of the claims that a template makes."""
+    spec: Rest = obj.spec.rest
+    return within(spec, "spec") if obj.kind == ResourceClaimTemplate.kind else spec
+
+
+def claim_references(namespace: str, spec: Any) -> Iterator[tuple[str, str]]:
+    """Yield the kind and key of each claim or template that a pod spec refers to."""
+    for _, each in items_of(spec.rest, "resourceClaims"):
+        if name := text_of(each, "resourceClaimName"):
+            yield ResourceClaim.kind, f"{namespace}/{name}"
+        elif name := text_of(each, "resourceClaimTemplateName"):
+            yield ResourceClaimTemplate.kind, f"{namespace}/{name}"
+
+
+def alternatives(request: Rest) -> tuple[Rest, ...]:
+    """Return the ways to satisfy a request, in order of preference."""
+    if request.get("exactly") is not None:
+        return (within(request, "exactly"),)
+    return tuple(each for _, each in items_of(request, "firstAvailable"))
+
+
+def with_request_defaults(obj: Any) -> Any:
+    """Apply the defaults of nested structs, such as a request's count."""
+    rest = with_defaults(obj.spec.rest, f"resource/v1/{obj.kind}Spec")
+    return filled(obj if rest == obj.spec.rest else evolve(obj, spec=Unread(rest)))
+
+
+def claim_is_good(obj: Any) -> Iterator[Cause]:
+    """Validate the requests of a claim or template."""
+    path = "spec.spec" if obj.kind == ResourceClaimTemplate.kind else "spec"
+    for number, request in items_of(within(claim_spec(obj), "devices"), "requests"):
+        at, is_exact = f"{path}.devices.requests[{number}]", request.get("exactly") is not None
+        yield from needed(text_of(request, "name"), f"{at}.name")
+        if is_exact == bool(request.get("firstAvailable")):
+            what = "exactly one of `exactly` or `firstAvailable` is required"
+            yield Cause(at, INVALID if is_exact else REQUIRED, what)
+            continue
+        for place, each in enumerate(alternatives(request)):
+            here = f"{at}.exactly" if is_exact else f"{at}.firstAvailable[{place}]"
+            mode, count = each.get("allocationMode") or "ExactCount", each.get("count")
+            yield from needed(text_of(each, "deviceClassName"), f"{here}.deviceClassName")
+            yield from among(mode, ("All", "ExactCount"), f"{here}.allocationMode")
+            if mode == "All" and count:
+                yield Cause(f"{here}.count", INVALID, "must not be set with allocationMode All")
+            elif isinstance(count, int) and count < 0:
+                yield Cause(f"{here}.count", INVALID, "must be greater than zero")
+
+
+def slice_is_good(obj: ResourceSlice) -> Iterator[Cause]:
+    """Validate a slice's driver, pool and node selection."""
+    spec = obj.spec.rest
+    yield from needed(text_of(spec, "driver"), "spec.driver")
+    yield from needed(text_of(within(spec, "pool"), "name"), "spec.pool.name")
+    fields = ("nodeName", "nodeSelector", "allNodes", "perDeviceNodeSelection")
+    given = sum(bool(spec.get(each)) for each in fields)
+    if given != 1:
+        what = f"exactly one of {', '.join(fields)} is required"
+        yield Cause("spec", INVALID if given else REQUIRED, what)

@@ -1,0 +1,113 @@
+"""Evaluates the common forms of the CEL expressions that select devices.
+
+Supported are ``device.driver``, ``device.attributes["domain"].name`` and ``device.capacity``, with
+comparisons, ``in``, ``&&``, ``||``, ``!``, ``quantity()`` and its comparisons, and the string tests
+``startsWith``, ``endsWith`` and ``contains``. This subset of CEL has Python's syntax, apart from
+its Boolean operators, so it is parsed with ``ast``. Nothing is executed.
+"""
+
+from __future__ import annotations
+
+import ast
+import operator
+import re
+from collections.abc import Callable, Mapping
+from functools import lru_cache
+from typing import Any
+
+from wavetank.model.api.carried import within
+from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.api.wire import Rest
+
+MAX_LENGTH = 10_240
+"""The longest expression that the API server accepts."""
+
+_TOKENS = re.compile(r""""[^"\\]*"|'[^'\\]*'|&&|\|\||!(?!=)|\s+""")
+_PYTHON = {"&&": " and ", "||": " or ", "!": "~"}
+_COMPARISONS: Mapping[type, Callable[[Any, Any], Any]] = {
+    ast.Eq: operator.eq,
+    ast.NotEq: operator.ne,
+    ast.Lt: operator.lt,
+    ast.LtE: operator.le,
+    ast.Gt: operator.gt,
+    ast.GtE: operator.ge,
+    ast.In: lambda item, items: item in items,
+}
+_METHODS: Mapping[str, Callable[[Any, Any], Any]] = {
+    "startsWith": str.startswith,
+    "endsWith": str.endswith,
+    "contains": operator.contains,
+    "isGreaterThan": operator.gt,
+    "isLessThan": operator.lt,
+    "compareTo": lambda left, right: (left > right) - (left < right),
+}
+
+
+@lru_cache(maxsize=4096)
+def selects(expression: str, driver: str, device: Rest) -> bool | None:
+    """Return whether the expression selects a device of this driver, or None if unsupported."""
+    if len(expression) > MAX_LENGTH or "\\" in expression:
+        return None
+    text = _TOKENS.sub(lambda found: _PYTHON.get(found[0], found[0].strip() or " "), expression)
+    try:
+        fields = {
+            "driver": driver,
+            "attributes": _by_domain(within(device, "attributes"), driver, _attribute),
+            "capacity": _by_domain(within(device, "capacity"), driver, _capacity),
+        }
+        names = {"device": fields, "true": True, "false": False}
+        result = _value(ast.parse(text.strip(), mode="eval").body, names)
+    except (SyntaxError, ValueError, TypeError, LookupError, RecursionError, MemoryError):
+        return None
+    return result if isinstance(result, bool) else None
+
+
+class _Domains(dict[str, dict[str, Any]]):
+    """Values by domain. As in Kubernetes, an unknown domain is an empty map."""
+
+    def __missing__(self, domain: str) -> dict[str, Any]:
+        return {}
+
+
+def _by_domain(values: Rest, driver: str, convert: Callable[[Any], Any]) -> _Domains:
+    """Group qualified names by domain. The default domain is the driver's name."""
+    found = _Domains()
+    for key, value in values.items():
+        domain, _, name = key.rpartition("/")
+        found.setdefault(domain or driver, {})[name] = convert(value)
+    return found
+
+
+def _attribute(value: Any) -> Any:
+    return next((value[key] for key in ("string", "int", "bool") if key in value), None)
+
+
+def _capacity(value: Any) -> int:
+    return parse_quantity(str(value["value"]), 1000)
+
+
+def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
+    """Evaluate a node. Raises ``ValueError`` for an unsupported one."""
+    match node:
+        case ast.Constant(value):
+            return value
+        case ast.Name(name):
+            return names[name]
+        case ast.List(items):
+            return [_value(each, names) for each in items]
+        case ast.Attribute(parent, name) | ast.Subscript(parent, ast.Constant(str(name))):
+            if (found := _value(parent, names)[name]) is not None:
+                return found
+        case ast.UnaryOp(ast.Invert(), operand):
+            return not _value(operand, names)
+        case ast.BoolOp(op, operands):
+            return (all if isinstance(op, ast.And) else any)(_value(e, names) for e in operands)
+        case ast.Compare(left, [op], [right]):
+            return _COMPARISONS[type(op)](_value(left, names), _value(right, names))
+        case ast.Call(ast.Name("quantity"), [ast.Constant(str(text))]):
+            return parse_quantity(text, 1000)
+        case ast.Call(ast.Name("has"), [ast.Attribute(parent, name)]):
+            return name in _value(parent, names)
+        case ast.Call(ast.Attribute(receiver, method), [argument]):
+            return _METHODS[method](_value(receiver, names), _value(argument, names))
+    raise ValueError("unsupported expression")

@@ -1,0 +1,228 @@
+"""The DynamicResources plugin, with devices counted by node.
+
+Models the filter of ``plugins/dynamicresources``. No allocation is written, and no claim is created
+from a template. Instead, a pod fits if the requests of the node's pods and its own can be matched
+to distinct devices. A template counts once for each pod. A claim counts once, and keeps the pods
+that share it on one node. Preemption frees no devices.
+
+:meth:`Devices.assumptions` lists what is not evaluated. Such things never reject a node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.codec import decode
+from wavetank.model.api.devices import (
+    CLAIM_KINDS,
+    DeviceClass,
+    ResourceClaim,
+    ResourceSlice,
+    alternatives,
+    claim_references,
+    claim_spec,
+)
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import NodeSelectorTerm, matches_term
+from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.refusal import Refusal, never
+from wavetank.model.values import frozen
+
+Reference = tuple[str, str]
+"""The kind and key of a claim or template."""
+
+NO_DEVICES_LEFT = never("cannot allocate all claims")
+ELSEWHERE = never("resourceclaim not available on the node")
+
+
+@frozen
+class Device:
+    """One published device: its ``driver``, and its ``fields`` in the slice.
+
+    ``nodes`` holds the node selection of a network-attached device, and is None for a local one.
+    """
+
+    driver: str
+    fields: Rest
+    nodes: Rest | None = None
+
+    @property
+    def is_counted(self) -> bool:
+        """Whether one request takes the whole device, on a single node."""
+        return self.nodes is None and not self.fields.get("allowMultipleAllocations")
+
+
+@frozen
+class Devices:
+    """The DRA objects of a snapshot.
+
+    - ``claims``: the specs of claims and templates.
+    - ``classes``: the specs of the DeviceClasses, by name.
+    - ``by_node``: the devices of each node. Network-attached ones are under "".
+    """
+
+    claims: Mapping[Reference, Rest] = FrozenMap()
+    classes: Mapping[str, Rest] = FrozenMap()
+    by_node: Mapping[str, Sequence[Device]] = FrozenMap()
+
+    def requests(self, reference: Reference) -> list[tuple[Rest, ...]]:
+        """Return the alternatives of each request of a claim or template."""
+        devices = within(self.claims.get(reference, FrozenMap()), "devices")
+        return [alternatives(each) for _, each in items_of(devices, "requests")]
+
+    def on(self, node: Node) -> list[Device]:
+        """Return the devices that pods on the node can use."""
+        attached = (each for each in self.by_node.get("", ()) if _reaches(each.nodes, node))
+        return [*self.by_node.get(node.metadata.name, ()), *attached]
+
+    def verdicts(self, request: Rest, device: Device) -> Iterator[bool | None]:
+        """Yield the result of each selector of a request and its class; None if unsupported."""
+        from wavetank.model.scheduler.device_selectors import selects
+
+        for holder in (self.classes.get(text_of(request, "deviceClassName")), request):
+            for _, each in items_of(holder or FrozenMap(), "selectors"):
+                expression = text_of(within(each, "cel"), "expression")
+                yield selects(expression, device.driver, device.fields)
+
+    def suitable(self, request: Rest, devices: Sequence[Device]) -> list[int]:
+        """Return the indexes of the devices that a request may get."""
+        return [at for at, each in enumerate(devices) if False not in self.verdicts(request, each)]
+
+    def assumptions(self, reference: Reference) -> Iterator[str]:
+        """Yield what is assumed, and not evaluated, about a claim or template."""
+        if within(self.claims.get(reference, FrozenMap()), "devices").get("constraints"):
+            yield "device constraints are satisfied"
+        for request in (each for ways in self.requests(reference) for each in ways):
+            for device in (each for some in self.by_node.values() for each in some):
+                verdicts = list(self.verdicts(request, device))
+                if False in verdicts:
+                    continue
+                if None in verdicts:
+                    yield "CEL selectors that are not evaluated match every device"
+                if not device.is_counted:
+                    yield "network-attached and shareable devices never run out"
+                if device.fields.get("consumesCounters") or device.fields.get("taints"):
+                    yield "device taints and shared counters restrict nothing"
+
+
+def _reaches(selection: Rest | None, node: Node) -> bool:
+    terms = items_of(within(selection or FrozenMap(), "nodeSelector"), "nodeSelectorTerms")
+    decoded = [decode(NodeSelectorTerm, thaw(each)) for _, each in terms]
+    return not decoded or any(matches_term(t, node.metadata.labels, key_of(node)) for t in decoded)
+
+
+def devices_of(objects: Iterable[Any]) -> Devices:
+    """Index the DRA objects among these. Only the newest generation of a pool counts."""
+    claims, classes, slices = {}, {}, []
+    for each in objects:
+        if each.kind in CLAIM_KINDS:
+            claims[each.kind, key_of(each)] = claim_spec(each)
+        elif each.kind == DeviceClass.kind:
+            classes[each.metadata.name] = each.spec.rest
+        elif each.kind == ResourceSlice.kind:
+            slices.append(each.spec.rest)
+    slices.sort(key=lambda spec: spec["pool"].get("generation") or 0, reverse=True)
+    newest: dict[tuple[str, str], int] = {}
+    by_node: dict[str, list[Device]] = {}
+    for spec in slices:
+        driver, generation = spec["driver"], spec["pool"].get("generation") or 0
+        if newest.setdefault((driver, spec["pool"]["name"]), generation) == generation:
+            for _, fields in items_of(spec, "devices"):
+                where = fields if spec.get("perDeviceNodeSelection") else spec
+                node = text_of(where, "nodeName")
+                by_node.setdefault(node, []).append(Device(driver, fields, None if node else where))
+    return Devices(claims, classes, by_node)
+
+
+def references_of(pod: Pod) -> list[Reference]:
+    """Return the claims and templates of a pod."""
+    return list(claim_references(pod.metadata.namespace, pod.spec))
+
+
+def claims_wanted(pod: Pod, snapshot: Any) -> tuple[Devices, set[str]] | Refusal | None:
+    """PreFilter: return the devices, and the nodes that hold a local claim which the pod shares."""
+    devices: Devices | None = snapshot.devices
+    if devices is None or not (references := references_of(pod)):
+        return None
+    for kind, key in references:
+        if (kind, key) not in devices.claims:
+            return never(f'{kind.lower()} "{key.partition("/")[2]}" not found')
+        for request in (each for ways in devices.requests((kind, key)) for each in ways):
+            if request["deviceClassName"] not in devices.classes:
+                return never(f"device class {request['deviceClassName']} does not exist")
+    shared = {each for each in references if each[0] == ResourceClaim.kind}
+    return devices, {
+        info.name
+        for info in (snapshot.nodes if shared else ())
+        for other in info.pods
+        for reference in shared.intersection(references_of(other))
+        if _is_local(devices, reference, info.name)
+    }
+
+
+def _is_local(devices: Devices, reference: Reference, node: str) -> bool:
+    local = devices.by_node.get(node, ())
+    return any(devices.suitable(e, local) for ways in devices.requests(reference) for e in ways)
+
+
+def dynamic_resources(pod: Pod, info: Any, state: tuple[Devices, set[str]]) -> Refusal | None:
+    """Filter: reject a node that lacks free devices for the pod's claims."""
+    devices, holding = state
+    if holding - {info.name}:
+        return ELSEWHERE
+    present, shared = devices.on(info.node), set[Reference]()
+    taken: dict[int, list[int]] = {}
+    for each in (*info.pods, pod):
+        for reference in references_of(each):
+            if reference in shared:
+                continue
+            if reference[0] == ResourceClaim.kind:
+                shared.add(reference)
+            for ways in devices.requests(reference):
+                if not any(_take(devices, way, present, taken) for way in ways) and each is pod:
+                    return NO_DEVICES_LEFT
+    return None
+
+
+def _take(
+    devices: Devices, request: Any, present: Sequence[Device], taken: dict[int, list[int]]
+) -> bool:
+    """Add a request's devices to the matching ``taken``, or return False and leave it unchanged.
+
+    ``taken`` maps a device to all devices that would suit its holder.
+    """
+    suitable = devices.suitable(request, present)
+    is_all = request.get("allocationMode") == "All"
+    count = max(len(suitable), 1) if is_all else request.get("count") or 1
+    if count > len(suitable):
+        return False
+    if request.get("adminAccess"):
+        return True
+    counted = [at for at in suitable if present[at].is_counted]
+    trial = dict(taken)
+    if not all(_augment(counted, trial) for _ in range(count - len(suitable) + len(counted))):
+        return False
+    taken.update(trial)
+    return True
+
+
+def _augment(suitable: list[int], taken: dict[int, list[int]]) -> bool:
+    """Take one of the suitable devices, moving holders to other devices if necessary."""
+    reached_from: dict[int, int | None] = dict.fromkeys(suitable)
+    queue = list(suitable)
+    for at in queue:
+        if at not in taken:
+            while (previous := reached_from[at]) is not None:
+                taken[at], at = taken[previous], previous
+            taken[at] = suitable
+            return True
+        for other in taken[at]:
+            if other not in reached_from:
+                reached_from[other] = at
+                queue.append(other)
+    return False

@@ -1,0 +1,77 @@
+"""Checks that the ResourceClaims, templates and DeviceClasses that pods refer to exist.
+
+A lack of devices is found by the placement check and by the simulations.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from difflib import get_close_matches
+
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.inventory.calls import pod_spec_path
+from wavetank.inventory.devices import (
+    claimed,
+    classes_of,
+    given_devices,
+    has_known_devices,
+    list_device_assumptions,
+)
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.devices import claim_references
+
+MISSING = FindingType("device-claim-missing", "Pod claims devices through a missing object")
+ASSUMED = FindingType("devices-assumed", "Devices are not fully evaluated")
+
+
+def check_device_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield findings for missing claims, templates and classes, and notes for assumptions."""
+    if not claimed(manifests):
+        return
+    devices = given_devices(manifests)
+    for workload in all_pod_sources(manifests):
+        for kind, key in claim_references(workload.namespace, workload.spec):
+            if (kind, key) not in devices.claims:
+                name = key.partition("/")[2]
+                known = {f"{k} {each}": each.partition("/")[2] for k, each in devices.claims}
+                near = [
+                    title
+                    for title, each in sorted(known.items())
+                    if title.partition(" ")[2].startswith(f"{workload.namespace}/") or each == name
+                    if get_close_matches(name, [each], 1, 0.75)
+                ]
+                about = kind_and_key_of(workload.template_of)
+                path = f"{pod_spec_path(workload)}.resourceClaims"
+                yield _report(workload.title, f"{kind} {key}", near, about, path)
+    for reference in claimed(manifests) if devices.classes else ():
+        for name in sorted({*classes_of(devices, reference)} - devices.classes.keys()):
+            near = [f"DeviceClass {e}" for e in get_close_matches(name, sorted(devices.classes), 1)]
+            about = " ".join(reference)
+            yield _report(about, f"DeviceClass {name}", near, about, "spec")
+    assumed = [*list_device_assumptions(manifests)] if manifests.of_kind("Node") else []
+    if manifests.of_kind("Node") and not has_known_devices(manifests):
+        assumed = [("every node has the claimed devices", " ".join(claimed(manifests)[0]))]
+    for what, about in assumed:
+        fix = "include the cluster's DeviceClasses and ResourceSlices, or check these by hand"
+        story = (f"{about}: it is assumed that {what}",)
+        yield ManifestFinding(ASSUMED.id, story, fix, Severity.NOTE, about=about)
+
+
+def _report(user: str, missing: str, near: list[str], about: str, path: str) -> ManifestFinding:
+    story = (
+        f"{user} refers to {missing}, which is not in the manifests; without it pods stay Pending"
+    )
+    return ManifestFinding(
+        MISSING.id,
+        (story,),
+        f"did you mean {near[0]}?" if near else f"add {missing}, or create it first",
+        Severity.WRONG if near else Severity.WARNING,
+        about=about,
+        field_path=path,
+    )
+
+
+FINDING_TYPES = (MISSING, ASSUMED)
+STATIC_CHECKS = (check_device_claims,)
