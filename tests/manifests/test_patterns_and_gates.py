@@ -158,3 +158,10 @@ def test_an_error_in_a_secret_does_not_quote_the_value(fields):
     with pytest.raises(BadInput, match="expected") as raised:
         read(build("v1", "Secret", **fields))
     assert "4711" not in str(raised.value)
+
+
+def test_a_topology_key_that_no_node_can_have_is_an_error_with_its_line(tmp_path, capsys):
+    spread = {"maxSkew": 1, "topologyKey": "rack name", "whenUnsatisfiable": "DoNotSchedule"}
+    (tmp_path / "pod.json").write_text(json.dumps(pod(topologySpreadConstraints=[spread])))
+    assert main(["check", str(tmp_path), "--steps", "1", "--no-save"]) == 2
+    assert "line 1: topologyKey 'rack name' is not a valid label name" in capsys.readouterr().err

@@ -173,3 +173,16 @@ def test_a_damaged_manifest_is_read_or_refused_in_one_line(seed):
             assert str(error).isprintable() and "line" in str(error)
             refused += 1
     assert 0 < refused < 200
+
+
+@pytest.mark.parametrize(
+    ("text", "hint"),
+    [
+        ("a:\n\tb: 1", "not tabs"),
+        ("```yaml\na: 1", "code fence"),
+        ('{"a": "\\ud83d\\ude80",\n}', "nor is it JSON: line"),
+    ],
+)
+def test_a_syntax_error_names_its_likely_cause(text, hint):
+    with pytest.raises(BadInput, match=hint):
+        parsed(text)

@@ -69,6 +69,7 @@ from wavetank.report.hunt_summary import (
 )
 from wavetank.support.bundled_files import is_existing_path
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.input_warnings import report_warning
 from wavetank.traces.saving import ProvisionalTraces, SaveResult, save_traces, why_not_writable
 from wavetank.variants.restrictions import parse_names
 from wavetank.worlds import DEFAULT_WORLD, layer_named, world_named, world_names
@@ -249,7 +250,7 @@ def run(options: argparse.Namespace) -> int:
             if now.found is not None:
                 early_saves.save(now.found)
             if now.learned and options.corpus is not None:
-                write_corpus(options.corpus, now.learned)
+                _save_corpus(options.corpus, now.learned)
 
         is_default = options.jobs is None and not options.dask
         if is_default and not _is_worth_workers(order):
@@ -274,6 +275,14 @@ def run(options: argparse.Namespace) -> int:
         summary = (*_format_no_findings(result), format_hunt_summary(result, ()))
         write_html_report(html, "hunt", summary, result.traces)
     return code
+
+
+def _save_corpus(folder: Path, learned: Any) -> None:
+    """Add to the corpus. A failure to write must not end the hunt."""
+    try:
+        write_corpus(folder, learned)
+    except BadInput:
+        report_warning(f"--corpus {folder}: cannot be written, so this hunt does not add to it")
 
 
 def _is_worth_workers(order: HuntRequest) -> bool:

@@ -15,6 +15,7 @@ from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
+from multiprocessing import resource_tracker
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
@@ -28,6 +29,7 @@ from wavetank.hunts.parallel import (
     run_task,
 )
 from wavetank.support.errors import BadInput
+from wavetank.support.interrupts import block_sigint
 from wavetank.traces.trace_file import dump_trace
 
 MAX_TASK_ATTEMPTS = 3
@@ -136,8 +138,11 @@ class ProcessPool:
         context = multiprocessing.get_context("spawn")  # forking with threads can deadlock
         parent_pipe, child_pipe = context.Pipe()
         process = context.Process(target=_worker_main, args=(child_pipe,), daemon=True)
-        process.start()
-        self._processes[parent_pipe] = process
+        if os.name == "posix":
+            resource_tracker.ensure_running()  # starting it would unblock SIGINT
+        with block_sigint():  # the worker can ignore it only after its imports
+            process.start()
+            self._processes[parent_pipe] = process
         child_pipe.close()
         return parent_pipe
 

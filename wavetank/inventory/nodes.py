@@ -12,7 +12,7 @@ from wavetank.invariants.feasibility.problem import (
     requests_of,
     spreads_of,
 )
-from wavetank.inventory.workloads import Workload, all_pod_sources
+from wavetank.inventory.workloads import Workload, all_pod_sources, pod_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.label_validation import key_is_good
 from wavetank.model.api.node import Node
@@ -59,7 +59,9 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
         return nodes
     number, room = _size_pool(all_pod_sources(manifests))
     keys = {each.topology_key for w in all_pod_sources(manifests) for each in spreads_of(w.spec)}
-    keys = {key for key in keys if not any(key_is_good(key, ""))}  # no node can have the others
+    if invalid := {key for key in keys if any(key_is_good(key, ""))}:
+        _reject_required_spreads(manifests, invalid)
+        keys -= invalid
     domains: PoolLabels = dict.fromkeys(
         keys - {*_generate_node(0, {}, {}).metadata.labels}, ("a", "b", "c")
     )
@@ -68,6 +70,18 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
             _generate_node(len(nodes) + nth, domains | labels, room) for nth in range(number)
         )
     return nodes
+
+
+def _reject_required_spreads(manifests: Manifests, keys: set[str]) -> None:
+    """Raise ``BadInput`` if a pod must spread over one of ``keys``, which are not label names."""
+    for obj, place in zip(manifests.objects, manifests.places, strict=False):
+        pod = pod_of(obj)
+        for each in () if pod is None else spreads_of(pod.spec):
+            if each.topology_key in keys and each.when_unsatisfiable == "DoNotSchedule":
+                raise place.error(
+                    f"topologyKey {each.topology_key!r} is not a valid label name, so no node can "
+                    "have it and the pods stay Pending; use a key such as kubernetes.io/hostname"
+                )
 
 
 def _size_pool(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:

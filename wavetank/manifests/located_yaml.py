@@ -310,8 +310,9 @@ class _YamlParser(_Parser):
                     self.written = self.expanded = self.deepest = 0
                     yield self._value(self.next_event(), 0)
         except yaml.MarkedYAMLError as error:
-            line = self.line + (error.problem_mark.line if error.problem_mark else 0)
-            raise BadInput(f"{self.file}: line {line}: invalid YAML: {error.problem}") from None
+            offset = error.problem_mark.line if error.problem_mark else 0
+            problem = f"invalid YAML: {error.problem}{_syntax_hint(text, offset)}"
+            raise BadInput(f"{self.file}: line {self.line + offset}: {problem}") from None
         except (yaml.YAMLError, UnicodeEncodeError):
             found = yaml.reader.Reader.NON_PRINTABLE.search(text)
             line = self.line + text.count("\n", 0, found.start() if found else 0)
@@ -419,6 +420,25 @@ class _YamlParser(_Parser):
                 message = f"<< replaces the field {name!r} on line {lines[name]}; put << first"
                 self._warn("merge-overrides-key", line, message)
         fields.update(merged)
+
+
+def _syntax_hint(text: str, offset: int) -> str:
+    """Return the likely cause of a syntax error on the line with index ``offset``, or ""."""
+    line = "".join(text.split("\n", offset + 1)[offset : offset + 1])
+    if re.match(r" *\t", line):
+        return "; indent with spaces, not tabs"
+    if line.startswith("```"):
+        return "; remove the Markdown code fence"
+    if "\xa0" in line:
+        return "; the line contains a non-breaking space"
+    if re.match(r'\s*\{\s*"', text):
+        try:
+            json.loads(text)
+        except json.JSONDecodeError as error:
+            return f"; nor is it JSON: line {error.lineno}: {error.msg}"
+        except (ValueError, RecursionError):
+            pass
+    return ""
 
 
 def _is_merge_key(event: Any) -> bool:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import pickle
-import resource
 from collections.abc import Callable, Iterable, Iterator
 from typing import TypeVar
+
+from wavetank.support.platforms import require_posix
 
 T = TypeVar("T")
 
@@ -19,6 +20,9 @@ def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -
 
     Raises ``ChildProcessError`` if the fork dies, which it does after ``seconds`` of CPU time.
     """
+    require_posix("mutation testing")
+    import resource
+
     reading, writing = os.pipe()
     child = os.fork()
     if not child:

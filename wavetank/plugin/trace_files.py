@@ -6,6 +6,9 @@ import json
 import re
 from pathlib import Path
 
+from wavetank.support.errors import BadInput
+from wavetank.support.input_files import read_bytes
+
 TRACE_MARK = '"format": "wavetank trace"'
 """The field that identifies a trace, as wavetank writes it."""
 
@@ -20,8 +23,8 @@ def is_trace_file(path: Path) -> bool:
     counts if it begins like a trace or is named like one.
     """
     try:
-        content = path.read_bytes()
-    except OSError:
+        content = read_bytes(path)
+    except BadInput:
         return _has_trace_name(path)
     text = content.decode(json.detect_encoding(content), errors="replace")
     if not _MARK.search(text) and not _has_trace_name(path):

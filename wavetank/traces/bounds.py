@@ -32,7 +32,8 @@ def _check_databases(objects: Any, where: str) -> None:
 
     for position, obj in enumerate(objects):
         for name in ("members", "gigabytes") if obj.kind == DATABASE else ():
-            path, value = f"$.config.objects[{position}].spec.{name}", obj.spec.get(name)
+            path = f"$.config.objects[{position}].spec.{name}"
+            value = obj.spec.get(name) if isinstance(obj.spec, FrozenMap) else None
             if type(value) is not int:
                 found = short_repr(value)
                 raise BadInput(f"{where}: {path}: expected a whole number, found {found}")

@@ -12,7 +12,6 @@ continues.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import re
@@ -25,6 +24,7 @@ from typing import IO, Any
 
 from wavetank.explore.search.parent_log import RECORD, Frontier, ParentLog
 from wavetank.support.errors import BadInput
+from wavetank.support.platforms import require_posix
 from wavetank.version import __version__
 
 CHECKPOINT_FILE = "checkpoint"
@@ -49,6 +49,7 @@ class Checkpoint:
         self.folder, self.about = folder, json.loads(json.dumps(about))
         self.inherited, self.inherited_from = 0, ""
         self.begin_again({})
+        require_posix("--checkpoint")
         folder.mkdir(parents=True, exist_ok=True)
         if not (folder / f"{CHECKPOINT_FILE}.lock").exists() and any(folder.iterdir()):
             raise self._bad("the directory contains other files; use a new or empty directory")
@@ -79,6 +80,8 @@ class Checkpoint:
         return self._bad(f"{name} is corrupt; restart the search in a new directory")
 
     def _read(self) -> None:
+        import fcntl
+
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import mmap
 import os
 import tempfile
@@ -70,6 +69,8 @@ class FingerprintSet:
         """Add states found at ``depth``, and return the indexes of those to expand."""
         if not self._is_shared:
             return self.put(fingerprints)
+        import fcntl  # POSIX only, as are the forked processes
+
         slots, mask = self._slots, len(self._slots) - 1
         candidates = [at for at, each in enumerate(fingerprints) if slots[each & mask] != each]
         fingerprints = [fingerprints[at] for at in candidates]

@@ -14,6 +14,8 @@ from typing import Any
 
 from wavetank.explore.search.worker import Worker
 from wavetank.runs.step_failures import hang_watchdog
+from wavetank.support.interrupts import STOP_SIGNALS
+from wavetank.support.platforms import require_posix
 
 
 class WorkerLost(Exception):
@@ -27,8 +29,9 @@ class WorkerPool:
         self._own = workers[0]
         self._pipes: dict[int, Connection] = {}
         self._processes = []
-        context = multiprocessing.get_context("fork")
         for worker in workers[1:]:
+            require_posix("--jobs")
+            context = multiprocessing.get_context("fork")
             self._pipes[worker.number], child_pipe = context.Pipe()
             process = context.Process(target=self._serve, args=(worker, child_pipe), daemon=True)
             process.start()
@@ -37,7 +40,7 @@ class WorkerPool:
 
     def _serve(self, worker: Worker, pipe: Connection) -> None:
         """Serve requests until the parent closes the pipe. Only the parent handles interrupts."""
-        for number in (signal.SIGINT, signal.SIGTERM):
+        for number in (signal.SIGINT, *STOP_SIGNALS):
             signal.signal(number, signal.SIG_IGN)
         for other in self._pipes.values():
             other.close()
