@@ -22,6 +22,7 @@ from wavetank.checks.budgets import check_budgets
 from wavetank.checks.claims import NO_VOLUME, check_claims
 from wavetank.checks.cluster_health import check_cluster_health
 from wavetank.checks.dependencies import check_dependencies
+from wavetank.checks.fault_injection import GRACE_SECONDS, restrict_hunt, run_hunt
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.hunt_options import (
@@ -52,11 +53,10 @@ from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.checks.upgrade.plan import Upgrade, plan_upgrade, with_surroundings
-from wavetank.extensions import invariants_for, loaded_extensions
+from wavetank.extensions import loaded_extensions
 from wavetank.hunts.budget import Budget as HuntBudget
-from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
+from wavetank.hunts.hunt import HuntProgress, HuntResult
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
-from wavetank.invariants.invariant import Kind
 from wavetank.inventory.configuration import (
     build_kube_config,
     describe_excess_pods,
@@ -75,7 +75,6 @@ from wavetank.manifests.ordering import in_canonical_order
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.deadlines import time_limit
-from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
@@ -98,13 +97,8 @@ STATIC_CHECKS: tuple[Callable[[Manifests], Iterator[ManifestFinding]], ...] = (
 EXCLUDED_FROM_HUNT = (CHURN, PODS_REJECTED, NO_VOLUME, TWO_SCALERS)
 """Objects with these findings are left out of the hunt, which would only find them again."""
 
-MAX_HUNT_FINDINGS = 5
-
 STATIC_SECONDS = 20.0
 """The limit for the solvers: seconds if the budget has a time limit, else the equivalent work."""
-
-STEPS_PER_POD = 10
-"""With fewer steps per pod, the hunt does not wait for convergence, which costs more than that."""
 
 EXPERIMENT_SHARE = 0.4
 OPERATIONS_SHARE = 0.75
@@ -119,9 +113,6 @@ MAX_REPRODUCED = 3
 
 SECONDS_PER_POD = 0.5
 """With this much budget per pod, a large cluster is simulated whole and not in partitions."""
-
-GRACE_SECONDS = 0.3
-"""The seconds for which a run may exceed the budget before it is aborted."""
 
 
 def run_static_checks(
@@ -357,45 +348,23 @@ class _Check:
         self.causes = without_repetitions(self.causes)
 
     def hunt(self, is_custom: bool) -> None:
-        """Inject faults. ``is_custom``: the user has set up the hunt, so it checks liveness."""
+        """Inject faults. ``is_custom``: whether the user has set up the hunt."""
         excluded = {each.about for each in self.causes if each.name.startswith(EXCLUDED_FROM_HUNT)}
         objects = tuple(o for o in self.config.objects if kind_and_key_of(o) not in excluded)
-        self.config, self.not_hunted = _restrict(
+        self.config, self.not_hunted = restrict_hunt(
             evolve(self.config, objects=objects), self.restrictions, self._share(1)
         )
         if self.not_hunted:
             return
-        limit, config = self.result.budget, self.config
-        can_converge = is_custom or (limit.steps or inf) >= STEPS_PER_POD * estimate_pods(config)
-        budget, liveness = (
-            evolve(limit, seconds=self._share(1)),
-            can_converge and not is_large(config),
-        )
-        found = _run_hunt(config, budget, self.result.seed, self.on_progress, liveness)
+        limit = self.result.budget
+        budget = evolve(limit, seconds=self._share(1))
+        found = run_hunt(self.config, budget, self.result.seed, self.on_progress, is_custom)
         self.result = found or self.result
         if not (self.result.episodes or self.result.interrupted):
             self.not_hunted = (
                 f"fault injection did not complete a run within the limit of {limit}; increase "
                 "--timeout"
             )
-
-
-def _restrict(
-    config: KubeConfig, restrictions: Restrictions, seconds: float | None
-) -> tuple[KubeConfig, str]:
-    """Return the hunt's configuration, and why the hunt cannot start or "" if it can."""
-    why = "the time limit was reached before the cluster converged; increase --timeout"
-    timely_heartbeats = config.timely_heartbeats
-    with time_limit(seconds if restrictions.start_converged else None):
-        try:
-            config, why = restrictions.apply(layer_named(MANIFESTS_WORLD), config), ""
-        except BadInput as error:
-            why = str(error).partition("; `wavetank check`")[0]
-    if not restrictions.start_converged and restrictions.user_operations is None:
-        # With ``--faults`` alone, a seed must make the same runs as in release c07ea808, in which
-        # healthy nodes can miss heartbeats.
-        config = evolve(config, timely_heartbeats=timely_heartbeats)
-    return config, why
 
 
 def _simulate_checks(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
@@ -412,31 +381,6 @@ def _report_timeout(limit: HuntBudget) -> ManifestFinding:
     return ManifestFinding(
         "not everything was tried", (message,), "increase --timeout", Severity.UNDECIDED
     )
-
-
-def _run_hunt(
-    config: KubeConfig,
-    budget: HuntBudget,
-    seed: int,
-    on_progress: Callable[[HuntProgress], None],
-    liveness: bool,
-) -> HuntResult | None:
-    """Run the hunt. Return None if the time runs out before it starts."""
-    layer, result = layer_named(MANIFESTS_WORLD), None
-    invariants = invariants_for(layer)
-    if not liveness:
-        invariants = tuple(each for each in invariants if each.kind is not Kind.EVENTUALLY)
-    with time_limit(None if budget.seconds is None else budget.seconds + GRACE_SECONDS) as end:
-        result = hunt(
-            layer,
-            config,
-            invariants,
-            budget=budget,
-            seed=seed,
-            findings_max=MAX_HUNT_FINDINGS,
-            on_progress=on_progress,
-        )
-    return evolve(result, interrupted=False) if result is not None and end.passed else result
 
 
 def adjust_for_generated_nodes(

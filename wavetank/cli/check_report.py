@@ -162,7 +162,6 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     yield from filter(None, (checked.upgrade, *checked.gaps))
     if checked.problems or checked.warnings:
         yield from _suggest_namespace(checked)
-    yield from checked.gaps
     if not (checked.not_hunted or days.is_at_rest or checked.result.interrupted):
         yield "no rollout or drain was simulated: the cluster did not converge"
     if days.parts:

@@ -1,0 +1,90 @@
+"""The last phase of ``check``: a hunt with random faults in the cluster of the manifests."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from math import inf
+from random import Random
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.partitions import is_large
+from wavetank.checks.small_cluster import estimate_pods
+from wavetank.drivers.action_sampler import ActionSampler
+from wavetank.drivers.random_walk import EPISODE_LENGTHS, draw_swarm_weights, run_episode
+from wavetank.extensions import invariants_for
+from wavetank.hunts.budget import Budget as HuntBudget
+from wavetank.hunts.hunt import HuntOptions as SearchOptions
+from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.runs.run import Run
+from wavetank.support.deadlines import time_limit
+from wavetank.support.errors import BadInput
+from wavetank.variants.restrictions import Restrictions
+from wavetank.worlds import MANIFESTS_WORLD, layer_named
+
+MAX_HUNT_FINDINGS = 5
+
+STEPS_PER_POD = 10
+"""With fewer steps per pod, the hunt does not wait for convergence, which costs more than that."""
+
+GRACE_SECONDS = 0.3
+"""The seconds for which a run may exceed the budget before it is aborted."""
+
+
+def restrict_hunt(
+    config: KubeConfig, restrictions: Restrictions, seconds: float | None
+) -> tuple[KubeConfig, str]:
+    """Return the hunt's configuration, and why the hunt cannot start or "" if it can."""
+    why = "the time limit was reached before the cluster converged; increase --timeout"
+    timely_heartbeats = config.timely_heartbeats
+    with time_limit(seconds if restrictions.start_converged else None):
+        try:
+            config, why = restrictions.apply(layer_named(MANIFESTS_WORLD), config), ""
+        except BadInput as error:
+            why = str(error).partition("; `wavetank check`")[0]
+    if not restrictions.start_converged and restrictions.user_operations is None:
+        # With ``--faults`` alone, a seed must make the same runs as in release c07ea808, in which
+        # healthy nodes can miss heartbeats.
+        config = evolve(config, timely_heartbeats=timely_heartbeats)
+    return config, why
+
+
+def run_hunt(
+    config: KubeConfig,
+    budget: HuntBudget,
+    seed: int,
+    on_progress: Callable[[HuntProgress], None],
+    is_custom: bool,
+) -> HuntResult | None:
+    """Run the hunt. Return None if the time runs out before it starts.
+
+    One ordinary run, or one convergence of a large cluster, can cost many times a small budget.
+    Unless the user has set up the hunt (``is_custom``), such a budget gets one run of its length.
+    """
+    layer, result, steps = layer_named(MANIFESTS_WORLD), None, budget.steps or inf
+    invariants = invariants_for(layer)
+    if is_large(config) or (not is_custom and steps < STEPS_PER_POD * estimate_pods(config)):
+        invariants = tuple(each for each in invariants if each.kind is not Kind.EVENTUALLY)
+
+    def first(checker: Checker[Any]) -> Iterator[Run[Any]]:
+        if not is_custom and steps < max(EPISODE_LENGTHS):
+            run, random = Run(layer, config, checker), Random(seed)
+            sampler = ActionSampler(layer, draw_swarm_weights(layer, random, run.world))
+            yield run if run.findings else run_episode(run, sampler, random, int(steps))
+
+    with time_limit(None if budget.seconds is None else budget.seconds + GRACE_SECONDS) as end:
+        result = hunt(
+            layer,
+            config,
+            invariants,
+            budget=budget,
+            seed=seed,
+            findings_max=MAX_HUNT_FINDINGS,
+            on_progress=on_progress,
+            ground=SearchOptions(first=first),
+        )
+    return evolve(result, interrupted=False) if result is not None and end.passed else result
