@@ -1,7 +1,7 @@
 """The RBAC policy of the input, and the API accesses that a pod's configuration shows it to need.
 
-Needs are read from flags, environment variables and ``kubectl`` commands. Anything that cannot be
-read with certainty, such as a shell variable, yields no need.
+Needs are read from flags, environment variables, mounted configuration files and ``kubectl``
+commands. Anything that cannot be read with certainty, such as a shell variable, yields no need.
 """
 
 from __future__ import annotations
@@ -23,6 +23,9 @@ from wavetank.model.same import once
 
 ANY_NAME = "*"
 """The name in an access to one object whose name is unknown."""
+
+ANY_RESOURCE = "any resource"
+"""The resource in an access that a rule for any one resource satisfies."""
 
 LEASES = ("coordination.k8s.io", "leases")
 
@@ -65,17 +68,32 @@ def is_allowed(policy: Policy, user: User, access: Access) -> bool:
     if access.name != ANY_NAME:
         return policy.authorize(user, access).allowed
     rules = policy.rules_for(user, access.namespace)
+    if access.resource == ANY_RESOURCE:
+        return any(
+            rule.get("resources") and {"*", access.verb} & {*rule["verbs"]} for rule in rules
+        )
     return any(allows(rule.discard("resourceNames"), access) for rule in rules)
 
 
-def needs_of(workload: Workload) -> Iterator[Need]:
+def needs_of(manifests: Manifests, workload: Workload) -> Iterator[Need]:
     """Yield what the workload's containers evidently need from the cluster's own API server."""
+    in_namespace = (
+        m for m in manifests.of_kind("ConfigMap") if m.metadata.namespace == workload.namespace
+    )
+    maps = {each.metadata.name: each.data for each in in_namespace}
+    mounted = (
+        within(v, "configMap").get("name") for _, v in items_of(workload.spec.rest, "volumes")
+    )
+    files = "\n".join(text for name in mounted for text in maps.get(name, {}).values())
     for container in (*workload.spec.init_containers, *workload.spec.containers):
-        env = _environment(container, workload.namespace)
+        env = _environment(container, workload.namespace, maps)
         words = [*(container.rest.get("command") or ()), *(container.rest.get("args") or ())]
         text = _expand(" ".join(words), env)
         settings = _settings(text, env)
+        if any(name.startswith("config") for name in settings):
+            settings = _election_settings(files) | settings
         if not any("kubeconfig" in name for name in settings):
+            yield from _watched_namespaces(settings)
             yield from _leader_election(settings, workload.namespace)
             yield from _kubectl_commands(text, workload.namespace)
 
@@ -85,9 +103,15 @@ _FLAG = re.compile(r"(?<!\S)--?([a-zA-Z][\w.-]*)(?:=(\S*)| +(?!-)(\S+))?")
 _NAME = re.compile(r"[a-z0-9][a-z0-9.-]*")
 
 
-def _environment(container: Container, namespace: str) -> dict[str, str]:
+def _environment(
+    container: Container, namespace: str, maps: Mapping[str, Mapping[str, str]]
+) -> dict[str, str]:
     """Return the container's variables. A value that is only known at run time is ``$NAME``."""
-    found = {}
+    found = {
+        text_of(source, "prefix") + key: value
+        for _, source in items_of(container.rest, "envFrom")
+        for key, value in maps.get(text_of(within(source, "configMapRef"), "name"), {}).items()
+    }
     for _, each in items_of(container.rest, "env"):
         name, source = text_of(each, "name"), within(each, "valueFrom")
         is_namespace = within(source, "fieldRef").get("fieldPath") == "metadata.namespace"
@@ -108,6 +132,32 @@ def _settings(text: str, env: Mapping[str, str]) -> dict[str, tuple[str, str]]:
         value = (flag[2] or flag[3] or "true").strip("\"'")
         found[flag[1]] = value, flag[0] if flag[2] else f"--{flag[1]}"
     return {re.sub("[^a-z]", "", name.lower()): each for name, each in found.items()}
+
+
+_ELECTION_BLOCK = re.compile(r"^leaderElection: *\n((?: +.*\n?)+)", re.MULTILINE)
+_ELECTION_KEY = re.compile(
+    r"^ +(leaderElect|resourceName|resourceNamespace|resourceLock): *(\S+)", re.MULTILINE
+)
+
+
+def _election_settings(files: str) -> dict[str, tuple[str, str]]:
+    """Return a component configuration's ``leaderElection`` block as the equivalent flags."""
+    block = _ELECTION_BLOCK.search(files)
+    fields = {
+        key: value.strip("\"'") for key, value in _ELECTION_KEY.findall(block[1] if block else "")
+    }
+    return {
+        "leaderelect" + key.lower().removeprefix("leaderelect"): (value, f"{key}: {value}")
+        for key, value in (fields.items() if "leaderElect" in fields else ())
+    }
+
+
+def _watched_namespaces(settings: Mapping[str, tuple[str, str]]) -> Iterator[Need]:
+    value, evidence = settings.get("watchnamespace") or settings.get("watchnamespaces", ("", ""))
+    for namespace in filter(_NAME.fullmatch, value.split(",") if "=" in evidence else ()):
+        access = Access("list", resource=ANY_RESOURCE, name=ANY_NAME)
+        if namespace not in ("true", "false", "all"):
+            yield Need("watches objects", evidence, (namespace,), (access,))
 
 
 _ELECTION = r"leaderelect(?:ion)?"
@@ -147,7 +197,13 @@ def _leader_election(settings: Mapping[str, tuple[str, str]], own: str) -> Itera
     )
 
 
-_KUBECTL = re.compile(r"(?<![\w-])kubectl +([^\n;&|<>)`#]+)")
+_KUBECTL = re.compile(
+    r"(?:^|[;&|(`!]|(?<!\S)(?:-[a-z]*c|if|until|while|do|then|else|exec) )[ \t]*(?:/[\w/]*/)?"
+    r"kubectl +([^\n;&|<>)`#]+)",
+    re.MULTILINE,
+)
+"""Matches kubectl where a shell takes it as a command, and captures its arguments."""
+
 _COMMANDS = {
     **dict.fromkeys(("get", "describe", "wait", "rollout status"), "get"),
     **dict.fromkeys(("patch", "label", "annotate", "rollout restart", "scale"), "patch"),

@@ -129,6 +129,9 @@ GRANTED = [account(), role(), binding()]
 HOST_PATH = [{"name": "v", "hostPath": {"path": "/var/log"}}]
 OWN_NAMESPACE = {"name": "NS", "valueFrom": {"fieldRef": {"fieldPath": "metadata.namespace"}}}
 RESTART = {"command": ["sh", "-c", "kubectl -n shop rollout restart deploy/web && echo done"]}
+ELECTION = "leaderElection:\n  leaderElect: true\n  resourceNamespace: kube-system\n"
+CONFIGURATION = obj("v1", "ConfigMap", "settings", data={"a.yaml": ELECTION})
+MOUNTED = [{"name": "v", "configMap": {"name": "settings"}}]
 OPEN = ("Ready", "example.com/warm")
 
 FAULTS = {
@@ -176,6 +179,21 @@ FAULTS = {
         [account(), role(resourceNames=["a"]), binding(), operator("--election-id=b")],
         WARNING,
         "Lease b",
+    ),
+    "lease by configuration file": (
+        [*GRANTED, CONFIGURATION, operator("--config=/etc/a.yaml", volumes=MOUNTED)],
+        WARNING,
+        "in namespace kube-system",
+    ),
+    "watched namespace": (
+        [*GRANTED, operator(env=[{"name": "WATCH_NAMESPACE", "value": "team"}])],
+        WARNING,
+        "in namespace team",
+    ),
+    "default account elsewhere": (
+        [deployment(), role(), binding(subject=("default", "default"))],
+        WARNING,
+        "is in namespace shop",
     ),
     "no token": (
         [*GRANTED, operator("--leader-elect", automountServiceAccountToken=False)],
@@ -240,6 +258,11 @@ CORRECT = {
     "kubectl": [
         *(account(), role("deployments", "get patch", group="apps"), binding()),
         cron_job(RESTART, serviceAccountName="robot"),
+    ],
+    "kubectl in text": [cron_job({"args": ["# kubectl get pods\necho 'try kubectl get pods'"]})],
+    "watched namespace": [
+        *(account(), role("pods", "list watch", "team"), binding("team")),
+        operator("--watch-namespace=team"),
     ],
     "fails open": [deployment(), webhook("gone", failurePolicy="Ignore")],
     "own namespace excluded": [*SERVED, webhook(resources="pods/*", **excluding("shop"))],

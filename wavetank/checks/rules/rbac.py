@@ -92,7 +92,8 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         bound = {(namespace, name) for _, namespace, name in _accounts_in(binding)}
         for number, namespace, name in _accounts_in(binding):
-            if (namespace, name) in known or name == "default":
+            is_in_use = namespace != "default" or any(space == namespace for space, _ in known)
+            if (namespace, name) in known or (name == "default" and is_in_use):
                 continue
             others = [each for each in known if each not in bound]
             elsewhere = [space for space, other in others if other == name]
@@ -140,7 +141,7 @@ def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
 def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each need of a workload that its ServiceAccount is not allowed."""
     for workload in all_pod_sources(manifests):
-        needs = list(needs_of(workload))
+        needs = list(needs_of(manifests, workload))
         if not needs or not _has_all_bindings(manifests, workload):
             continue
         account = format_object_name(
@@ -158,7 +159,7 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
                 where = f"in namespace {first.namespace}" if first.namespace else "cluster-wide"
                 kind = "Role" if first.namespace else "ClusterRole"
                 line = f"{start} {account} may not {what} {where}"
-                problems[line] = f"allow {what} {where}, with a {kind} and a {kind}Binding"
+                problems[line] = f"let it {what} {where}, with a {kind} and a {kind}Binding"
         if problems:
             yield ManifestFinding(
                 MISSING_PERMISSION.id,
@@ -200,7 +201,8 @@ def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
     spaces = {each.metadata.namespace for each in _bindings(manifests)}
     if any(policy.role_of(b) is None for s in spaces for b, _ in policy.bindings_of(user, s)):
         return False
-    accounts = map(key_of, manifests.of_kind("ServiceAccount"))
+    accounts = {*map(key_of, manifests.of_kind("ServiceAccount"))}
+    accounts |= {f"{s}/{n}" for each in _bindings(manifests) for _, s, n in _accounts_in(each)}
     return name == "default" or f"{workload.namespace}/{name}" in accounts
 
 
