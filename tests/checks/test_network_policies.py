@@ -76,6 +76,14 @@ def test_a_label_that_kube_system_usually_lacks_is_a_warning(tmp_path):
     assert verdicts(tmp_path, *ORDERS, WEB, rules) == ["warning network-policy-blocks-dns"]
 
 
+def test_a_shared_config_map_does_not_prove_a_call(tmp_path):
+    shared = obj("v1", "ConfigMap", "urls", data={"ORDERS_URL": "http://orders"})
+    web, mail = (app(n, envFrom=[{"configMapRef": {"name": "urls"}}]) for n in ("web", "mail"))
+    objects = (*ORDERS, shared, mail, ingress(pods("web")))
+    assert verdicts(tmp_path, *objects) == [CALL]
+    assert verdicts(tmp_path, *objects, web) == ["note network-policy-blocks-call"]
+
+
 def test_exposed_services_need_a_rule_for_their_clients(tmp_path):
     backend = {"service": {"name": "orders", "port": {"number": 80}}}
     route = obj("networking.k8s.io/v1", "Ingress", "shop", spec={"defaultBackend": backend})

@@ -21,6 +21,8 @@ CALL = {"ORDERS_URL": "http://orders"}
         ({"env": {"HOST": "orders", "PORT": "3000"}}, None),
         ({"env": {"A_URL": "http://orders:8080"}}, PORT),
         ({"env": {"A_URL": "https://orders"}}, PORT),
+        ({"env": {"USER_SERVICE_URL": "http://orders:81", "RUN_AS_USER": "orders:1000"}}, PORT),
+        ({"wait": "until pg_isready -h orders-db; do :; done"}, "warning called-service-missing"),
         ({"env": {"DB_HOST": "orders", "DB_PORT": "81"}}, PORT),
         ({"env": {"H": "orders", "TARGETS": "$(H):80,$(H):81"}}, PORT),
         ({"args": ["--db-host", "orders", "--db-port=81"]}, PORT),
@@ -53,6 +55,13 @@ CALL = {"ORDERS_URL": "http://orders"}
 )
 def test_call(tmp_path, caller, expected):
     assert verdicts(tmp_path, *ORDERS, app("web", **caller)) == [expected] * bool(expected)
+
+
+def test_an_external_name_is_followed(tmp_path):
+    spec = {"type": "ExternalName", "externalName": "orders.shop.svc.cluster.local"}
+    alias = obj("v1", "Service", "orders", "front", spec=spec)
+    assert verdicts(tmp_path, *ORDERS, alias, app("web", "front", CALL)) == []
+    assert verdicts(tmp_path, *ORDERS, alias, app("web", "front", {"A": "orders:81"})) == [PORT]
 
 
 def test_a_workload_without_its_service_is_named(tmp_path):

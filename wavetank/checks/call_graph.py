@@ -58,6 +58,11 @@ def is_own(manifests: Manifests, call: Call, service: Service) -> bool:
     return any(each.title == call.caller.title for each in selected_workloads(manifests, service))
 
 
+def is_monitoring(name: str) -> bool:
+    """Return whether a Service or port with this name is for monitoring, and not for clients."""
+    return name.endswith(("metrics", "exporter", "monitoring"))
+
+
 def report_call(
     manifests: Manifests,
     call: Call,

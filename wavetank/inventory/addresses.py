@@ -77,10 +77,15 @@ _WHOLE_HOST = re.compile(_HOST)
 _HOST_SETTING = re.compile(r"(?i)(.*?)(HOST(?:NAME)?|ADDR(?:ESS)?|SERVER|ENDPOINT|UR[LI])S?")
 _NOT_CALLED = re.compile(
     r"(?i)advertis|announce|public|external|origin|cors|allow|trust|no_proxy|listen|bind|issuer"
-    r"|audience|redirect|callback|root.?url|image|version|label|cert|server.?name|dns.?names"
-    r"|passw|secret|token|(?<![a-z])(sans?|tags?|user|domain|sni)(?![a-z])"
+    r"|audience|redirect|callback|root.?url|server.?name|dns.?names|(?<![a-z])(sans?|sni)(?![a-z])"
 )
-"""Matches the names of settings whose value looks like an address but is not called."""
+"""Matches the names of settings whose value is an address that the program does not call."""
+
+_NO_ADDRESS = re.compile(
+    r"(?i)image|version|label|cert|passw|secret|token|user|tag|domain|cred|auth"
+)
+_ADDRESS = re.compile(r"(?i)(host|addr|address|server|endpoint|ur[li]|service|svc|api)s?$")
+"""Match the names of settings whose value only looks like an address, unless they end like one."""
 
 
 def in_text(text: str, *, bare: bool = True) -> Iterator[Address]:
@@ -98,7 +103,7 @@ def in_text(text: str, *, bare: bool = True) -> Iterator[Address]:
 
 def in_setting(name: str, settings: Mapping[str, str]) -> Iterator[Address]:
     """Yield the addresses in one setting. ``DB_HOST`` takes its port from ``DB_PORT``."""
-    if _NOT_CALLED.search(name):
+    if _NOT_CALLED.search(name) or (_NO_ADDRESS.search(name) and not _ADDRESS.search(name)):
         return
     value, named = settings[name].strip(), _HOST_SETTING.fullmatch(name)
     found = list(in_text(value))

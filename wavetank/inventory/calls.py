@@ -6,6 +6,7 @@ Secrets are not read, so that their values cannot reach a message.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
@@ -46,6 +47,11 @@ class Call(NamedTuple):
     field_path: str
     blocks: bool = False
     in_file: bool = False
+
+    @property
+    def is_imported(self) -> bool:
+        """Whether it comes with a whole ConfigMap, which may be meant for other workloads too."""
+        return self.in_file or ".envFrom[" in self.field_path
 
 
 def template_pod(workload: Workload) -> Pod:
@@ -134,8 +140,9 @@ def script_of(manifests: Manifests, workload: Workload, container: Container) ->
     script = _OWN_NAMESPACE.sub(workload.namespace, script)
     variables = _environment(manifests, workload, container)[0]
     assigned = _ASSIGNMENT.findall(script)
+    times = Counter(name for name, _ in assigned)
     for name, value in assigned:
-        is_constant = value and sum(each == name for each, _ in assigned) == 1
+        is_constant = value and times[name] == 1
         variables[name] = _expand(value, variables) if is_constant else "$?"
     return _expand(script, variables)
 

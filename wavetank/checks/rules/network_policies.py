@@ -14,6 +14,7 @@ from attrs import evolve
 from wavetank.checks.call_graph import (
     called_port,
     called_service,
+    is_monitoring,
     is_own,
     merge_alike,
     pod_port,
@@ -109,12 +110,15 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
             for each in calls
             if (service := called_service(manifests, each)) and not is_own(manifests, each, service)
         ]
+        has_rules = any(True for each in applying for _ in policy.rules_of(each, EGRESS))
         if calls:
-            call = min(needed or calls, key=lambda each: each.in_file)
+            call = min(needed or calls, key=lambda each: (each.in_file, each.is_imported))
             says, why = "DNS query" if denial else None, f"cannot resolve it: {why}"
-            is_certain = bool(denial and (needed or call.blocks))
+            is_certain = bool(denial and (needed or call.blocks)) and (
+                has_rules or not call.is_imported
+            )
             finding = report_call(manifests, call, BLOCKS_DNS, why, ALLOW_DNS, is_certain, says)
-        elif any(True for each in applying for _ in policy.rules_of(each, EGRESS)):
+        elif has_rules:
             story = (f"{workload.title} cannot resolve any name: {why}",)
             finding = ManifestFinding(BLOCKS_DNS.id, story, ALLOW_DNS, Severity.WARNING)
         else:
@@ -155,7 +159,7 @@ def _advise(
     """Return a remark if a policy has the Service's port in place of the pod's, and the fix."""
     policies, peer = manifests.of_kind("NetworkPolicy"), _peer(manifests, target)
     again = policy.find_denial(policies, source, peer, port.port, port.protocol)
-    if again is None or again.direction > denial.direction:
+    if again is None or (denial.direction, again.direction) == (EGRESS, INGRESS):
         remark = f"; it allows the Service's port {port.port}, but a policy sees the pod's port"
         return remark, f"change the policy's port to {pod_port(target, port)}"
     return "", f"add an {denial.direction.lower()} rule that allows port {denial.port}"
@@ -184,7 +188,18 @@ def _check_calls(
         )
         fix += f" {other}" * (not remark)
         finding = report_call(manifests, call, BLOCKS_CALL, why, fix, not is_self, "no ")
+        if call.is_imported and _is_for_others(manifests, call, service, ports[0]):
+            finding = evolve(finding, weight=Severity.NOTE, experiment=None)
         yield (call.caller.title, key_of(service)), _blame(finding, denial)
+
+
+def _is_for_others(manifests: Manifests, call: Call, service: Service, port: ServicePort) -> bool:
+    """Return whether another workload imports the same setting, and is allowed to make the call."""
+    return any(
+        (each.address, each.where, each.is_imported) == (call.address, call.where, True)
+        and not _deny(manifests, _peer(manifests, each.caller), service, port)
+        for each in all_calls(manifests)
+    )
 
 
 def _ports_of(call: Call, service: Service) -> tuple[ServicePort, ...]:
@@ -199,7 +214,10 @@ def _check_service(manifests: Manifests, service: Service) -> Iterator[ManifestF
     """Check that some client, and each kind of client that the Service is exposed to, gets in."""
     ports = service.spec.ports
     closed = [(p, d) for p in ports if (d := _deny(manifests, policy.ANYONE, service, p))]
-    for port, (target, denial) in closed:
+    is_needed = service.spec.cluster_ip != "None" and not (
+        is_monitoring(service.metadata.name) or all(is_monitoring(each.name) for each in ports)
+    )
+    for port, (target, denial) in closed if is_needed else ():
         remark, fix = _advise(manifests, policy.ANYONE, port, target, denial)
         if remark or (len(closed) == len(ports) and not _is_reachable(manifests, target)):
             yield _report(manifests, service, port, "any client", remark, fix, Severity.WRONG)

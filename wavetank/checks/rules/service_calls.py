@@ -15,6 +15,7 @@ from attrs import evolve
 from wavetank.checks.call_graph import (
     called_port,
     called_service,
+    is_monitoring,
     is_own,
     merge_alike,
     pod_port,
@@ -29,6 +30,7 @@ from wavetank.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service
+from wavetank.model.same import once
 from wavetank.model.services.cluster_dns import ZONE
 from wavetank.model.services.resolver import DOMAIN, why_not_cluster_dns
 
@@ -65,7 +67,14 @@ def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
             why, fix = f"cannot resolve it: {why}", f"set dnsPolicy: {policy}"
             finding = report_call(manifests, call, NO_DNS, why, fix, call.blocks, UNRESOLVED)
             yield evolve(finding, field_path=f"{pod_spec_path(call.caller)}.dnsPolicy")
-    elif service.spec.type != "ExternalName":
+    elif service.spec.type == "ExternalName":
+        alias = str(service.spec.rest.get("externalName", "")).rstrip(".")
+        where = f"{call.where}, through ExternalName Service {key_of(service)}"
+        call = call._replace(address=call.address._replace(host=alias), where=where)
+        target = called_service(manifests, call)
+        if alias.endswith(ZONE) and (target is None or target.spec.type != "ExternalName"):
+            yield from _check_call(manifests, call)
+    else:
         yield from _check_pod_name(manifests, call, service)
         yield from _check_port(manifests, call, service)
         serving = selected_workloads(manifests, service)
@@ -142,7 +151,7 @@ def _intended_service(manifests: Manifests, call: Call) -> tuple[str, str] | Non
     """Return the namespace and name that an address asks for, or None for an external one."""
     host = call.address.host.rstrip(".")
     labels = re.sub(rf"(\.svc)?(\.{re.escape(DOMAIN)})?$", "", host, count=1).split(".")
-    spaces = {"default", *(each.namespace for each in all_pod_sources(manifests))}
+    spaces = _namespaces(manifests) | {"default"}
     if len(labels) == 1:
         return call.caller.namespace, labels[0]
     if len(labels) <= 3 and (host.endswith((".svc", DOMAIN)) or labels[-1] in spaces):
@@ -197,13 +206,13 @@ def _find_meant(
 ) -> tuple[Service, bool] | None:
     """Return the Service that was probably meant, and whether the evidence is strong."""
     address, found = call.address, []
-    spaces = {each.namespace for each in all_pod_sources(manifests)}
+    spaces = _namespaces(manifests)
     for _, service in sorted(services_by_key(manifests).items()):
         meta = service.metadata
         has_port = any(address.port in (p.port, p.target_port) for p in service.spec.ports)
         if address.port and not has_port and not address.is_implied:
             continue
-        if is_own(manifests, call, service) and not call.blocks:
+        if not call.blocks and is_own(manifests, call, service):
             continue
         if meta.name == name:
             # Objects without a namespace are read into "default", but may be installed anywhere.
@@ -219,9 +228,15 @@ def _find_meant(
             found.append((service, True))
         elif _is_part(name, meta.name) and not manifests.may_make_more_pods:
             is_same_port = has_port and not address.is_implied and not call.in_file
-            if call.blocks or is_same_port:
+            is_component = name.startswith(f"{meta.name}-") or is_monitoring(meta.name)
+            if is_same_port or (call.blocks and (has_port or not (address.port or is_component))):
                 found.append((service, call.blocks and not is_own(manifests, call, service)))
     return max(found, key=lambda each: each[1], default=None)
+
+
+@once
+def _namespaces(manifests: Manifests) -> frozenset[str]:
+    return frozenset(each.namespace for each in all_pod_sources(manifests))
 
 
 def _stem(name: str) -> str:
