@@ -12,6 +12,7 @@ from wavetank.cli.options import (
     add_seed_option,
     add_timeout_option,
     parse_fault_kinds,
+    reject_options,
 )
 from wavetank.cli.terminal import print_detail, print_line, print_result, status
 from wavetank.invariants.plurals import format_count
@@ -30,6 +31,7 @@ examples:
   wavetank live --timeout 2m --seed 7 --faults kill,pause
   wavetank live --local-reads --faults isolate     See a violation: stale reads
   wavetank live --slow-applies --faults kill       Lose writes on etcd 3.5.0 to 3.5.2
+  wavetank live --scenario torn-write              Two leaders after a torn WAL write
   wavetank live --history histories/live-0.jsonl   Check a saved history, without etcd
 
 The members listen on 127.0.0.1, keep their data in a temporary directory, and stop with the
@@ -80,12 +82,19 @@ def add_to(commands: Any) -> None:
     add(
         "--history", type=Path, metavar="FILE", help="Check a saved history instead of running etcd"
     )
+    add(
+        "--scenario",
+        choices=["torn-write"],
+        help="Run this fixed script and its control instead of random faults",
+    )
     add_format_option(parser)
     parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Run the cluster or read a saved history, check the history and print the result."""
+    if options.scenario is not None:
+        reject_options(options, "--scenario", ["history", "local_reads", "slow_applies"])
     if options.history is not None:
         return _report(check_history_file(options.history), None, options)
     require_posix("live")
@@ -105,6 +114,10 @@ def run(options: argparse.Namespace) -> int:
     from wavetank.live.faults import KINDS
     from wavetank.real_etcd.server import find_binary
 
+    if options.scenario is not None:
+        from wavetank.cli.live_torn_write import run_scenario
+
+        return run_scenario(find_binary(options.etcd), as_json=options.format == "json")
     plan = LivePlan(
         options.timeout,
         options.seed,

@@ -40,15 +40,19 @@ class NetworkProxy:
         """Remove all partitions and delays."""
         self.cut, self.slow = frozenset(), {}
 
+    async def _hold(self, source: str, target: str) -> None:
+        """Wait while the link is cut, and for its delay."""
+        link = (self.names.get(source, source), self.names.get(target, target))
+        while link in self.cut:
+            await asyncio.sleep(POLL_INTERVAL)
+        await asyncio.sleep(self.slow.get(link, 0))
+
     async def _carry(
         self, source: str, target: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         with suppress(ConnectionError):
             while data := await reader.read(CHUNK_BYTES):
-                link = (self.names.get(source, source), self.names.get(target, target))
-                while link in self.cut:
-                    await asyncio.sleep(POLL_INTERVAL)
-                await asyncio.sleep(self.slow.get(link, 0))
+                await self._hold(source, target)
                 writer.write(data)
                 await writer.drain()
         writer.close()
@@ -69,8 +73,9 @@ class NetworkProxy:
         first = await client_reader.read(CHUNK_BYTES)
         sender = SENDER_HEADER.search(first)
         source = sender[1].decode() if sender else CLIENTS
-        member_writer.write(first)
-        with suppress(ConnectionError):
+        with suppress(ConnectionError, asyncio.CancelledError):
+            await self._hold(source, target)
+            member_writer.write(first)
             await asyncio.gather(
                 self._carry(source, target, client_reader, member_writer),
                 self._carry(target, source, member_reader, client_writer),
@@ -106,7 +111,7 @@ class NetworkProxy:
         finally:
             loop.call_soon_threadsafe(loop.stop)
             thread.join()
-            for task in asyncio.all_tasks(loop):
-                task.cancel()
-            with suppress(asyncio.CancelledError):
-                loop.run_until_complete(serving)
+            while tasks := asyncio.all_tasks(loop):
+                for task in tasks:
+                    task.cancel()
+                loop.run_until_complete(asyncio.gather(*tasks, return_exceptions=True))

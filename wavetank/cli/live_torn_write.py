@@ -1,0 +1,59 @@
+"""``wavetank live --scenario torn-write``: runs the scenario and its control, and prints both."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from attrs import asdict
+
+from wavetank.cli.terminal import print_line, print_result, status
+from wavetank.live.torn_write import TornWriteRun, run_torn_write
+from wavetank.real_etcd.server import version_of
+from wavetank.report.verdicts import VERDICTS
+
+TITLES = {True: "torn write", False: "control (whole write)"}
+
+
+def run_scenario(binary: Path, *, as_json: bool) -> int:
+    """Run the torn write and then its control, print the results and return the exit code."""
+    version, runs = version_of(binary), []
+    if not as_json:
+        print_line(f"etcd {version}, default settings, 3 members growing to 5")
+    for is_torn in (True, False):
+        with status(f"{TITLES[is_torn]}: starting three members") as set_status:
+            runs.append(run_torn_write(binary, set_status, is_torn=is_torn))
+        if not as_json:
+            _print_run(runs[-1])
+    code, summary = summarize(*runs)
+    if as_json:
+        listed = [{**asdict(run), "violations": run.violations} for run in runs]
+        print(json.dumps({"etcd": version, "summary": summary, "runs": listed}, indent=2))
+    else:
+        print_result(f"{VERDICTS[code]}: {summary}")
+    return code
+
+
+def summarize(torn: TornWriteRun, control: TornWriteRun) -> tuple[int, str]:
+    """Return the exit code and the verdict's explanation."""
+    if control.violations:
+        return 1, "the control violated a guarantee, so the tear is not shown to be the cause"
+    if torn.violations:
+        outcome = "is undecided" if control.undecided else "violated none"
+        return 1, f"the torn write violated a guarantee; the control {outcome}"
+    if torn.undecided or control.undecided:
+        return 3, "a run could not be completed; try again on an idle machine"
+    return 0, "neither run violated a guarantee"
+
+
+def _print_run(run: TornWriteRun) -> None:
+    print_line(f"{TITLES[run.is_torn]}:")
+    if not run.derailed:
+        elected = ", ".join(f"member {member} in term {term}" for term, member in run.elections)
+        print_line(f"  elected during the partition: {elected or 'nobody'}")
+    for sentence in run.violations:
+        print_line(f"  VIOLATED  {sentence}")
+    for sentence in run.undecided:
+        print_line(f"  undecided: {sentence}")
+    if not (run.missing or run.undecided):
+        print_line("  every member returned every acknowledged key")
