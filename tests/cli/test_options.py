@@ -187,7 +187,7 @@ def test_linearizable_counts_the_search_for_a_conflict(folder, monkeypatch, caps
     monkeypatch.setattr(linearizable.time, "perf_counter", lambda: now[0])
     events = ("invoke :write 1", "ok :write 1", "invoke :read nil", "ok :read 2")
     (folder / "h.log").write_text("".join(f"INFO jepsen.util - 0 :{each}\n" for each in events))
-    assert main(["linearizable", "h.log", "h.log"]) == 1
+    assert main(["linearizable", "h.log", "h.log", "--explain"]) == 1
     lines = capsys.readouterr().out.splitlines()
     assert lines[0].endswith("3.000 s)")
     assert lines[-1].endswith("; 6.00 s, of which 0.00 s for the verdicts")

@@ -26,6 +26,7 @@ from wavetank.histories.jepsen import (
     parse_history,
     read_text,
 )
+from wavetank.invariants.histories.conflict import find_minimal_conflict
 from wavetank.invariants.histories.offline import (
     LinearizabilityResult,
     Operation,
@@ -211,8 +212,6 @@ def _check_history(file: Path, history: History, steps: int | None) -> CheckedHi
 def _with_conflict(judged: CheckedHistory, steps: int | None) -> CheckedHistory:
     if judged.verdict.linearizable is not False:
         return judged
-    from wavetank.invariants.histories.conflict import find_minimal_conflict
-
     began, history = time.perf_counter(), judged.history
     against = find_minimal_conflict(history.operations, history.specification, steps=steps)
     return evolve(judged, against=against, conflict_seconds=time.perf_counter() - began)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from fractions import Fraction
 from functools import lru_cache
 
 from wavetank.model.api.times import format_time, parse_time
@@ -35,17 +36,20 @@ DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 LOOKBACK_MINUTES = 24 * 60
 """How far back to search for a scheduled time, in minutes."""
 
-_EVERY = re.compile(r"@every (?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?\Z")
+_SECONDS_PER_UNIT = {"h": HOUR, "m": 60, "s": 1, "ms": Fraction(1, 10**3), "ns": Fraction(1, 10**9)}
+_DURATION_PART = re.compile(r"([\d.]+)([^\d.]+)")
 _MINUTES = re.compile(r"\*/(\d+) \* \* \* \*\Z")
 
 
 def every_interval(schedule: str) -> int | None:
     """Return the period in seconds of a schedule such as ``@every 1m30s``, or None for others."""
-    every = _EVERY.match(schedule)
-    if every is None:
+    if not schedule.startswith("@every "):
         return None
-    hours, minutes, seconds = map(int, every.groups("0"))
-    return max(1, hours * HOUR + minutes * 60 + seconds)
+    seconds = sum(
+        Fraction(number) * _SECONDS_PER_UNIT.get(unit, Fraction(1, 10**6))
+        for number, unit in _DURATION_PART.findall(schedule)
+    )
+    return 1 if "-" in schedule else max(1, int(seconds))
 
 
 def fixed_interval(schedule: str) -> int | None:
@@ -96,7 +100,7 @@ def _local_time(at: int, zone: str | None) -> int | None:
 
 def _field_matches(field: str, number: int, least: int, words: tuple[str, ...]) -> bool:
     """Return whether one field of a schedule matches this number."""
-    for part in field.lower().split(","):
+    for part in filter(None, field.lower().split(",")):
         span, _, step = part.partition("/")
         first, dash, last = span.partition("-")
         if first in ("*", "?"):
@@ -124,7 +128,9 @@ def is_scheduled_at(schedule: str, zone: str | None, at: int) -> bool | None:
     of_month = _field_matches(fields[2], day, 1, ())
     of_week = _field_matches(fields[4], _weekday(wall), 0, DAYS)
     has_wildcard = any(
-        part.removesuffix("/1") in "*?" for n in (2, 4) for part in fields[n].split(",")
+        part.startswith(("*", "?")) and int(part.partition("/")[2] or 1) == 1
+        for n in (2, 4)
+        for part in fields[n].split(",")
     )
     return (
         _field_matches(fields[0], minute, 0, ())

@@ -11,7 +11,12 @@ from base64 import b64encode
 from typing import Any
 
 from wavetank.checks.upgrade.plan import Entry
-from wavetank.inventory.installation import BLANK_SECRET_VALUE, JOB_UID_LABELS, SCHEDULING_GATES
+from wavetank.inventory.installation import (
+    BLANK_SECRET_VALUE,
+    JOB_UID_LABELS,
+    SCHEDULING_GATES,
+    as_initial_object,
+)
 from wavetank.model.api.json_text import json_object
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
@@ -108,7 +113,7 @@ def _without(value: Any, *names: str) -> Any:
 
 def _masked(secret: Any, old: Any) -> Data:
     """Return a Secret's manifest with values that only show whether they differ from ``old``."""
-    before, data = _values(old), _editable(encode_object(secret))
+    before, data = _values(old), _editable(encode_object(as_initial_object(secret)))
     data.pop("stringData", None)
     data["data"] = {
         key: BLANK_SECRET_VALUE if before.get(key, value) == value else CHANGED_SECRET_VALUE
