@@ -11,6 +11,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from math import inf
 from typing import Any
 
 import side_by_side
@@ -57,15 +58,19 @@ def cluster(deployments: int = 20, nodes: int = 6) -> Iterator[dict[str, Any]]:
 
 
 def cpu_seconds(*options: str) -> float:
-    """Run the command of the checkout under test, and return the CPU time of all its processes."""
+    """Run the command of the checkout under test, and return the CPU time of all its processes.
+
+    An undecided run takes infinite time: on a busy machine, the default time limit of release
+    c07ea808 ends it before the work is done.
+    """
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": list(cluster())})
     command = [sys.executable, "-m", "wavetank", "check", "-", "--no-save", *options]
     before = os.times()
     done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
     after = os.times()
-    if done.returncode not in (0, 3):  # with a time limit, a busy machine leaves it undecided
+    if done.returncode not in (0, 3):
         raise SystemExit(done.stdout + done.stderr)
-    return sum(after[2:4]) - sum(before[2:4])
+    return inf if done.returncode else sum(after[2:4]) - sum(before[2:4])
 
 
 def measure() -> dict[str, float]:
