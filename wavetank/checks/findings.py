@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from enum import Enum
 
 from attrs import field, frozen
@@ -113,3 +113,13 @@ def describe_similar(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     line = SimilarObjects(f"also affects {', '.join(others[:most])}{more}")
     line.names = tuple(others)
     return (line,) if others else ()
+
+
+def reword_story(story: Sequence[str], reword: Callable[[str], str]) -> tuple[str, ...]:
+    """Reword each line, and keep the names of the similar objects that a line abbreviates."""
+    return tuple(
+        describe_similar([*map(reword, line.names)])[0]
+        if isinstance(line, SimilarObjects)
+        else reword(line)
+        for line in story
+    )

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 
 from attrs import evolve
 
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Severity, reword_story
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.manifests import Manifests
 from wavetank.manifests.resource import StandIn
@@ -59,7 +59,7 @@ def _with_terms(
 
     return evolve(
         finding,
-        story=tuple(map(reworded, finding.story)),
+        story=reword_story(finding.story, reworded),
         suggestion=reworded(finding.suggestion),
         field_path=reworded(finding.field_path),
     )
@@ -76,7 +76,7 @@ def _renamed(finding: ManifestFinding, stand_in: StandIn) -> ManifestFinding:
 
     return evolve(
         finding,
-        story=tuple(map(renamed, finding.story)),
+        story=reword_story(finding.story, renamed),
         suggestion=renamed(finding.suggestion),
         happened=tuple(map(renamed, finding.happened)),
         about=resource.title if finding.about == stand_in.title else finding.about,

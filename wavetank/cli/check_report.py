@@ -51,7 +51,8 @@ def print_report(checked: CheckResult, saved: SavedTraces) -> None:
                 _print_block(group[0], _format_findings(group, index, saved))
         for trace in checked.result.traces:
             if (finding := finding_of_counterexample(trace)).weight is severity:
-                _print_block(finding, _format_counterexample(finding, trace, index, saved))
+                lines = _format_counterexample(finding, trace, index, saved)
+                _print_block(finding, lines, is_wrapped=True)
     for line in _format_scope(checked):
         print_line(wrap_line(line, WIDTH))
     print_result(format_summary(checked))
@@ -65,10 +66,10 @@ def group_causes(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFin
     yield from groups.values()
 
 
-def _print_block(finding: ManifestFinding, lines: Iterator[str]) -> None:
+def _print_block(finding: ManifestFinding, lines: Iterator[str], is_wrapped: bool = False) -> None:
     print_line(f"{finding.weight.label}: {finding.type.headline} [{finding.type.id}]", style="bold")
     for line in lines:
-        print_line(wrap_line(f"  {line}", WIDTH))
+        print_line(f"  {line}" if is_wrapped else wrap_line(f"  {line}", WIDTH))
     print_line()
 
 
@@ -102,6 +103,7 @@ def _format_counterexample(
         yield format_location(place)
     yield f"{trace.invariant} in {format_count(len(trace.actions), 'step')}:"
     yield from format_counterexample(trace)
+    yield f"fix: {finding.suggestion}"
     yield from _format_replay(trace, saved)
 
 
