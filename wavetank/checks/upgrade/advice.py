@@ -179,7 +179,7 @@ def _check_expansion(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[Manif
 
 def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Report the objects that exist already, and that Helm therefore refuses to create."""
-    if upgrade.tool != "helm":
+    if upgrade.tool.startswith("kubectl"):
         return
     before = entries_of(upgrade.old)
     release = release_of(upgrade.running, entries_of(upgrade.new))
@@ -192,6 +192,7 @@ def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             old.is_live or "hook-succeeded" not in policy
         )
         if change.hook:
+            is_left &= upgrade.tool == "helm"  # server-side apply updates the old object
             if is_left and "before-hook-creation" not in (
                 new.annotation(DELETE_POLICY) or "before-hook-creation"
             ):

@@ -55,6 +55,8 @@ def patch_for(old: Entry, new: Entry, live: Any, *, is_server_side: bool) -> Obj
     struct = struct_of_row(kind_named(live.kind)) if "." not in live.kind else None
     body = three_way_patch(previous, wanted, current, struct or "any")
     body = _without(body, RETAIN) if is_server_side else body
+    if metadata := {name: value for name, value in body.pop("metadata", {}).items() if value}:
+        body["metadata"] = metadata
     if not body:
         return None
     return ObjectPatch(live.kind, key_of(live), body, "strategic" if struct else "merge")

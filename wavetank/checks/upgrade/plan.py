@@ -184,7 +184,9 @@ def _choose_tool(before: dict[str, Entry], after: dict[str, Entry]) -> str:
     """A cluster records its tool. Two sets of manifests are two versions of one whole."""
     if any(each.is_live for each in before.values()):
         is_release = any(e.annotation(RELEASE_NAME) for name, e in before.items() if name in after)
-        return "helm" if is_release else "kubectl"
+        labels = (each.obj.metadata.labels for name, each in before.items() if name in after)
+        is_flux = any("kustomize.toolkit.fluxcd.io/name" in each for each in labels)
+        return "helm" if is_release else "server-side" if is_flux else "kubectl"
     is_chart = any(
         each.place.template
         or each.annotation(HELM_HOOK)
