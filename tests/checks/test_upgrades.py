@@ -5,10 +5,12 @@ import pytest
 from tests.checks.upgrade_inputs import claim, job, node, obj, service, template, workload, write
 from wavetank.checks.findings import Severity
 from wavetank.checks.rules.upgrades import check_version_labels
+from wavetank.checks.runner import check
 from wavetank.checks.upgrade.plan import plan_upgrade
 from wavetank.checks.upgrade.simulation import check_upgrade
 from wavetank.cli import main
 from wavetank.manifests import read_manifests
+from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.traces.replay import replay
 
 CHART = {"labels": {"helm.sh/chart": "web-1.0.0"}}
@@ -60,6 +62,8 @@ REMOVED = "upgrade-removes-used-object"
 TWO_LABELS = {"matchLabels": {"app": "web", "tier": "api"}}
 CALLER = workload(pods=template(env=[{"name": "DB", "value": "postgres://db:5432"}]))
 ACCOUNT_USER = workload(pods=template(pod={"serviceAccountName": "web"}))
+ROLLOUT = workload(kind="Rollout", strategy={"canary": {}})
+TAKES_OVER = {"kind": "Deployment", "name": "web", "scaleDown": "onsuccess"}
 
 FAULTS = {
     "selector": (
@@ -119,6 +123,13 @@ FAULTS = {
         "9090",
     ),
     "rename": ([workload(), service()], [workload("api"), service()], OUTAGE, "deletes Deployment"),
+    "Rollout": ([workload(), service()], [ROLLOUT, service()], OUTAGE, "the old Deployment"),
+    "account that a dump lacks": (
+        [workload(meta=RELEASE), obj("ServiceAccount", "default", meta={"uid": "u2"})],
+        [ACCOUNT_USER],
+        STALLS,
+        "web",
+    ),
     "used ConfigMap": (
         [settings(), workload(pods=template(**READS))],
         [workload(pods=template(**READS))],
@@ -168,6 +179,16 @@ SOUND = {
     ),
     "larger claim": ([claim(), workload(pods=MOUNTS)], [claim("3Gi"), workload(pods=MOUNTS)]),
     "StatefulSet image": ([stateful()], [stateful(pods=template(image="web:2"))]),
+    "migration by workloadRef": (
+        [workload(), service()],
+        [
+            workload(),
+            service(),
+            workload(
+                "next", "Rollout", strategy={"canary": {}}, template=None, workloadRef=TAKES_OVER
+            ),
+        ],
+    ),
     "hook Job": ([job(HOOK)], [job(HOOK, image="web:2")]),
     "Job with a TTL": ([job(spec={"ttlSecondsAfterFinished": 0})], [job(image="web:2")]),
     "same Secret": ([secret("one")], [secret("one") | {"metadata": {"name": "key", **CHART}}]),
@@ -196,7 +217,7 @@ SOUND = {
 
 
 def findings(folder, old, new, tool="auto"):
-    manifests = read_manifests([write(folder, "new", new)])
+    manifests = with_stand_ins(read_manifests([write(folder, "new", new)]))
     return list(check_upgrade(plan_upgrade([write(folder, "old", old)], manifests, tool)))
 
 
@@ -254,6 +275,21 @@ def test_a_version_in_a_selector_is_a_warning(labels, warns, tmp_path):
     ]
     found = list(check_version_labels(read_manifests([write(tmp_path, "one", objects)])))
     assert len(found) == 2 * warns
+
+
+def test_what_remains_in_the_cluster_is_not_reported_as_missing(tmp_path):
+    old = [
+        workload(meta=RELEASE),
+        claim() | {"metadata": {"name": "data", "uid": "u"}},
+        service("db", meta={"uid": "v"}),
+    ]
+    pods = template(
+        pod={"volumes": MOUNTS["spec"]["volumes"]},
+        env=[{"name": "A", "value": "db.default.svc:80"}],
+    )
+    new = write(tmp_path, "new", [workload(pods=pods)])
+    checked = check([new], budget="1", upgrade_from=[write(tmp_path, "old", old)])
+    assert [each.story for each in checked.causes] == []
 
 
 def test_the_command_names_the_line_of_the_field(tmp_path, capsys):

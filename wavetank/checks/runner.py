@@ -341,11 +341,11 @@ class _Check:
             self._collect(findings, self._share(REQUESTS_SHARE))
 
     def simulate_upgrade(self, upgrade: Upgrade) -> None:
-        """Add the findings of the upgrade, in place of the warnings that they make certain."""
-        from wavetank.checks.upgrade.simulation import check_upgrade, without_repetitions
+        """Add the findings of the upgrade, in place of the warnings that it decides."""
+        from wavetank.checks.upgrade.simulation import check_upgrade, without_settled
 
         self._collect(check_upgrade(upgrade, tuple(self.causes)), self._share(OPERATIONS_SHARE))
-        self.causes = without_repetitions(self.causes)
+        self.causes = without_settled(upgrade, self.causes)
 
     def hunt(self, is_custom: bool) -> None:
         """Inject faults. ``is_custom``: whether the user has set up the hunt."""

@@ -118,12 +118,14 @@ class StandIn:
     - ``kind``, ``name``: those of the object, which is in the resource's namespace.
     - ``resource``: the custom resource.
     - ``terms``: pairs of a phrase in findings and its replacement for the custom kind.
+    - ``replaces``: kind and key of the objects of the input that the resource takes over.
     """
 
     kind: str
     name: str
     resource: Resource
     terms: tuple[tuple[str, str], ...] = ()
+    replaces: tuple[str, ...] = ()
 
     @property
     def title(self) -> str:

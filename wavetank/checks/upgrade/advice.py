@@ -24,6 +24,7 @@ from wavetank.checks.upgrade.plan import (
     release_of,
 )
 from wavetank.inventory.installation import HELM_HOOK
+from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.manifests.adapters.gateway_api import ROUTES, referent, service_backends
 from wavetank.model.api.claims import class_name
 from wavetank.model.api.objects import encode_object
@@ -147,6 +148,7 @@ def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     yield from _check_ownership(upgrade)
     yield from _check_unsimulated_users(upgrade)
     yield from _check_lost_data(upgrade)
+    yield from _check_changed_kinds(upgrade)
     for change in upgrade.changes:
         if change.old is not None and change.new is not None:
             yield from _check_removed_fields(upgrade, change.old, change.new)
@@ -230,6 +232,29 @@ def _check_unsimulated_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             yield ManifestFinding(
                 types.REMOVED_IN_USE.id, story, fix, about=gone.name, place=gone.place
             )
+
+
+def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    """Report a workload that a custom resource of the same name replaces.
+
+    The simulation sees one object, because the resource's stand-in has the workload's kind.
+    """
+    before = {each.title for each in upgrade.old.stand_ins}
+    for each in upgrade.new.stand_ins if upgrade.tool != "kubectl" else ():
+        if each.title not in upgrade.running or each.title in (*before, *each.replaces):
+            continue
+        for service in upgrade.new.of_kind("Service"):
+            behind = selected_workloads(upgrade.new, service)
+            if [kind_and_key_of(workload.template_of) for workload in behind] == [each.title]:
+                yield ManifestFinding(
+                    types.OUTAGE.id,
+                    (
+                        f"{kind_and_key_of(service)} has no ready endpoints: {upgrade.command} "
+                        f"deletes the old {each.kind} before {each.resource.title} has a ready pod",
+                    ),
+                    f"keep the {each.kind} for one more release",
+                    about=kind_and_key_of(service),
+                )
 
 
 def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:

@@ -73,6 +73,9 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     for each in changes:
         if each.old is None:
             live.pop(each.entry.name, None)  # a placeholder for a class that is created now
+    # With its default account, a namespace admits only pods whose accounts exist.
+    accounts = (e for e in entries if e.is_live and e.obj.kind == "ServiceAccount")
+    live |= {e.name: as_initial_object(e.obj) for e in accounts if e.name.endswith("/default")}
     nodes = get_or_generate_nodes(Manifests(given) if given else both)
     config = evolve(config, nodes=nodes, objects=tuple(map(_with_address, live.values(), count(1))))
     is_reduced = estimate_pods(config) + len(nodes) > MAX_WHOLE_CLUSTER

@@ -15,12 +15,13 @@ from attrs import evolve, frozen
 
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.installation import HELM_HOOK, is_initial_object
-from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import PREREQUISITE_KINDS, in_canonical_order
+from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.objects import encode_object
 from wavetank.support.errors import BadInput, did_you_mean
@@ -156,6 +157,7 @@ def plan_upgrade(paths: Sequence[str], new: Manifests, tool: str = "auto") -> Up
     release = [each for each in applied if each not in hooks]
     kept = {each.name for each in release}
     kept |= {f"{each.qualified_kind} {key}" for each in new.resources for key in _keys(each)}
+    kept |= {name for each in new.stand_ins for name in each.replaces}
     gone = [] if tool == "kubectl" else _find_gone(running, after, kept, has_hooks)
     changes = (
         *_hook_changes(hooks, "pre-upgrade", running),
@@ -272,10 +274,14 @@ def with_surroundings(upgrade: Upgrade) -> Manifests:
     new, deleted = upgrade.new, upgrade.deleted
     present = entries_of(new)
     spaces = {"", *(obj.metadata.namespace for obj in new.objects)}
+    pods = filter(None, map(pod_of, new.objects))
+    storage = {f"PersistentVolumeClaim {key}" for pod in pods for key in claims_of(pod)}
+    claims = [upgrade.running[name].obj for name in storage if name in upgrade.running]
+    storage |= {f"PersistentVolume {each.spec.rest.get('volumeName')}" for each in claims}
     around = [
         each
         for name, each in upgrade.running.items()
-        if each.obj.kind in SURROUNDING_KINDS
+        if (each.obj.kind in SURROUNDING_KINDS or name in storage)
         and each.obj.metadata.namespace in spaces
         and name not in present
         and name not in deleted

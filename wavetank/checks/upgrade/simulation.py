@@ -13,7 +13,7 @@ from wavetank.checks.rules import upgrades as types
 from wavetank.checks.timeline import summarize_run
 from wavetank.checks.upgrade.advice import explain_rejection, explain_removal, review_upgrade
 from wavetank.checks.upgrade.cluster import UpgradeCluster, build_cluster
-from wavetank.checks.upgrade.plan import Change, Upgrade
+from wavetank.checks.upgrade.plan import Change, Upgrade, entries_of
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
@@ -55,15 +55,29 @@ def check_upgrade(
     yield from _Simulation(upgrade, cluster).findings(reported)
 
 
-def without_repetitions(findings: Sequence[ManifestFinding]) -> list[ManifestFinding]:
-    """Drop the findings about a missing object that is also reported as deleted while in use."""
-    gone = [each.about.split() for each in findings if each.name == types.REMOVED_IN_USE.id]
-    names = [rf"\b{kind} (\S+/)?{re.escape(key.split('/')[-1])}(?![\w-])" for kind, key in gone]
+def without_settled(upgrade: Upgrade, findings: Sequence[ManifestFinding]) -> list[ManifestFinding]:
+    """Drop the findings about an object that the new manifests lack, if the upgrade decides them.
 
-    def is_repeated(text: str) -> bool:
-        return "not in the manifests" in text and any(re.search(each, text) for each in names)
+    Either the object remains in the cluster, or its absence is reported as an error.
+    """
+    known = upgrade.running.keys() - entries_of(upgrade.new).keys() - upgrade.deleted.keys()
+    known |= {each.about for each in findings if each.name == types.REMOVED_IN_USE.id}
+    stalled = {each.about for each in findings if each.name == types.STALLS.id}
 
-    return [each for each in findings if not is_repeated(" ".join(each.story))]
+    def is_settled(finding: ManifestFinding) -> bool:
+        text, space = " ".join(finding.story), finding.about.partition(" ")[2].partition("/")[0]
+        names = (
+            name
+            for kind, key in _MENTION.findall(text)
+            for name in (f"{kind} {key}", f"{kind} {space}/{key}")
+        )
+        is_known = finding.about in stalled or not known.isdisjoint(names)
+        return "not in the manifests" in text and is_known
+
+    return [each for each in findings if not is_settled(each)]
+
+
+_MENTION = re.compile(r"\b(?=([A-Z][A-Za-z]+) ([a-z0-9](?:[\w./-]*\w)?))")
 
 
 class _Simulation:
@@ -205,12 +219,12 @@ class _Simulation:
 
 _STALL_FIXES = (
     ("exceeded quota", "raise the quota for old and new pods together, or set maxUnavailable: 1"),
+    ("not found", "add the missing object to the manifests, or create it before the upgrade"),
     (REJECTION_PREFIX, "change the pod template so that the API server admits its pods"),
     ("affinity", "add a node, set maxUnavailable: 1, or limit the term with matchLabelKeys"),
     ("not attached", "use strategy Recreate, so that the old pod releases the volume first"),
     ("PersistentVolumeClaim", "add the claim, or a volume or StorageClass that it can use"),
     ("cannot be scheduled", "add capacity for old and new pods together, or set maxUnavailable: 1"),
-    ("not found", "add the missing object to the manifests, or create it before the upgrade"),
     ("", "replay the trace to see what the new pods are waiting for"),
 )
 """The fix for a stalled rollout, by the first of these phrases in its cause."""

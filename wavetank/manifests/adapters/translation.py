@@ -47,9 +47,11 @@ def with_stand_ins(manifests: Manifests) -> Manifests:
     inputs = inputs_of(manifests)
     results = [(each, by, result) for each, by in adapted for result in _run(by, each, inputs)]
     results = [e for e in results if isinstance(e[2], Problem) or e[0].title not in owners]
-    for _, _, result in results:
+    replaced: dict[Resource, tuple[str, ...]] = {}
+    for resource, _, result in results:
         if isinstance(result, Replace):
             old = result.resource
+            replaced[resource] = (*replaced.get(resource, ()), old.title)
             entries.pop((old.kind, old.namespace, old.name), None)
             if result.manifest is not None:
                 entry = _read(result.manifest, old)
@@ -62,7 +64,9 @@ def with_stand_ins(manifests: Manifests) -> Manifests:
                 name = f"{obj.metadata.name}-{resource.kind.lower()}"
                 obj = evolve(obj, metadata=evolve(obj.metadata, name=name))
             entries[_key_of(obj)] = obj, place
-            stand_ins.append(StandIn(obj.kind, obj.metadata.name, resource, by.terms))
+            stand_ins.append(
+                StandIn(obj.kind, obj.metadata.name, resource, by.terms, replaced.get(resource, ()))
+            )
             sized.discard(stand_ins[-1].title)
             if "replicas" in result.get("spec", ()) and not resource.get("metadata.uid"):
                 sized.add(stand_ins[-1].title)
