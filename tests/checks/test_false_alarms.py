@@ -184,3 +184,10 @@ def test_a_large_dump_keeps_the_size_of_a_resized_pod(tmp_path):
     (tmp_path / "dump.json").write_text(as_text([resized("9", "500m", "Infeasible")]))
     (pod,) = read_dump([str(tmp_path / "dump.json")], large=0).objects
     assert pod_requests(pod)["cpu"] == 500
+
+
+def test_pods_that_need_a_node_each_are_not_undecided_without_nodes():
+    apart = workload(container(ports=[{"containerPort": 80, "hostPort": 80}]), replicas=3)
+    (finding,) = findings(apart).values()
+    assert (finding.type.id, finding.weight) == ("rollout-needs-spare-node", Severity.WARNING)
+    assert "fewer than 4 nodes" in finding.story[0]

@@ -255,6 +255,11 @@ def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
     if isinstance(owner, DaemonSet) and owner.status.desired_number_scheduled == 1:
         suggestion = "set maxSurge: 1 and maxUnavailable: 0, if two of its pods can share a node"
         return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
+    if isinstance(owner, DaemonSet):
+        limits = owner.spec.update_strategy.rolling_update
+        if limits is not None and limits.max_unavailable == "100%":  # its form of Recreate
+            suggestion = "lower maxUnavailable, if old and new pods can run side by side"
+            return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
     return words
 
 

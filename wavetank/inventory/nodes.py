@@ -8,6 +8,7 @@ from attrs import evolve
 
 from wavetank.invariants.feasibility.problem import (
     HOSTNAME_LABEL,
+    anti_affinity_of,
     node_terms_of,
     requests_of,
     spreads_of,
@@ -18,7 +19,7 @@ from wavetank.model.api.label_validation import key_is_good
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import format_amount
-from wavetank.model.api.selectors import node_affinity_matches
+from wavetank.model.api.selectors import matches, node_affinity_matches
 from wavetank.model.cluster.config import GIB, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
@@ -52,7 +53,7 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
 
     Generated nodes have the labels and devices that pods require, in several pools if one cannot
     suit all pods. Two zones have capacity for all pods and one more, unless that exceeds the
-    largest size.
+    largest size. Pods that cannot share a node get one each, and a Deployment's one more.
     """
     nodes: tuple[Node, ...] = manifests.of_kind("Node")
     if nodes:
@@ -84,6 +85,20 @@ def _reject_required_spreads(manifests: Manifests, keys: set[str]) -> None:
                 )
 
 
+def why_one_per_node(workload: Workload) -> str:
+    """Return the field that keeps the workload's pods on separate nodes, or "" if none does."""
+    spec = workload.spec
+    ports = [port for each in spec.containers for port in each.ports]
+    if any(port.host_port or spec.rest.get("hostNetwork") for port in ports):
+        return "a host port"
+    terms = (t for t in anti_affinity_of(spec) if "matchLabelKeys" not in t.rest)
+    is_apart = any(
+        term.topology_key == HOSTNAME_LABEL and matches(term.label_selector, workload.labels)
+        for term in terms
+    )
+    return "its podAntiAffinity" if is_apart else ""
+
+
 def _size_pool(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
     """Return the number of nodes in a pool, and the allocatable resources of each."""
     demands = [(each, requests_of(each.spec)) for each in workloads]
@@ -99,9 +114,14 @@ def _size_pool(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
         {name: size * has for name, has in SMALLEST_NODE.items()} | {"pods": PODS_PER_NODE}
         for size in NODE_SIZE_FACTORS
     ]
+    apart = (
+        each.replicas + (each.kind == "Deployment") for each in workloads if why_one_per_node(each)
+    )
+    least = min(max(apart, default=0), POOL_SIZES[-1])
     enough = (
         (number, capacity)
         for number in POOL_SIZES
+        if number >= least
         for capacity in capacities
         if all(share(name, number) <= has for name, has in capacity.items())
     )

@@ -1,0 +1,45 @@
+"""Rollouts that need a spare node, for input that has no nodes.
+
+Enough nodes are generated for such pods, so no simulation fails. With the real nodes in the input,
+the rollout itself is decided.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.inventory.nodes import why_one_per_node
+from wavetank.inventory.workloads import kind_and_key_of, workloads_of
+from wavetank.manifests import Manifests
+from wavetank.model.controllers.scaling import Strategy
+
+SPARE_NODE = FindingType("rollout-needs-spare-node", "Rollout needs a spare node")
+
+
+def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Report Deployments whose surge pod cannot share a node with an old pod."""
+    for workload in () if manifests.of_kind("Node") else workloads_of(manifests):
+        cause, replicas = why_one_per_node(workload), workload.replicas
+        if workload.kind != "Deployment" or not cause or not replicas:
+            continue
+        strategy = workload.template_of.spec.strategy
+        if strategy.type != "RollingUpdate":
+            continue
+        if not Strategy.of(replicas, strategy.max_surge, strategy.max_unavailable).max_unavailable:
+            yield ManifestFinding(
+                SPARE_NODE.id,
+                (
+                    f"{cause} allows one pod of {workload.title} per node, and maxUnavailable is "
+                    f"0 pods: a rollout never completes with fewer than {replicas + 1:,} nodes",
+                ),
+                "add your nodes to the input" + ", or set maxUnavailable: 1" * (replicas > 1),
+                Severity.WARNING if replicas > 1 else Severity.NOTE,
+                about=kind_and_key_of(workload.template_of),
+                field_path="spec.strategy",
+            )
+
+
+FINDING_TYPES = (SPARE_NODE,)
+STATIC_CHECKS = (check_spare_nodes,)
