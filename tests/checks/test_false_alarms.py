@@ -191,3 +191,9 @@ def test_pods_that_need_a_node_each_are_not_undecided_without_nodes():
     (finding,) = findings(apart).values()
     assert (finding.type.id, finding.weight) == ("rollout-needs-spare-node", Severity.WARNING)
     assert "fewer than 4 nodes" in finding.story[0]
+
+
+def test_an_empty_choice_gets_its_default(saved):
+    members = workload(kind="StatefulSet", podManagementPolicy="")
+    (found,) = read_dump(saved(members)).objects
+    assert found.spec.pod_management_policy == "OrderedReady"

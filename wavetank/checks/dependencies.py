@@ -56,7 +56,7 @@ def _dependencies_of(workload: Workload) -> Iterator[Reference]:
 
 def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for pods that cannot start with these manifests alone."""
-    present = {kind_and_key_of(obj): obj for obj in manifests.objects}
+    present: dict[str, Any] = {kind_and_key_of(obj): obj for obj in manifests.objects}
     for workload in all_pod_sources(manifests):
         status, is_dumped = workload.template_of.status, bool(workload.template_of.metadata.uid)
         if any(getattr(status, name, 0) for name in ("ready_replicas", "number_ready", "ready")):

@@ -24,8 +24,8 @@ class RoutineNote(NamedTuple):
 
 
 ROUTINE_NOTES = {
-    "drain-outage": RoutineNote("one pod, down during a drain", "run 2 replicas"),
-    "rollout-outage": RoutineNote("one pod, down during a rollout", "run 2 replicas"),
+    "drain-outage": RoutineNote("one pod, down during a drain", "replicate if stateless"),
+    "rollout-outage": RoutineNote("one pod, down during a rollout", "replicate if stateless"),
     "rollout-drops-requests": RoutineNote("a rollout drops requests", "add a preStop sleep"),
     "rollback-stuck": RoutineNote("an unready pod blocks a rollback", "delete it by hand"),
     "drain-two-nodes-outage": RoutineNote("down if two nodes are drained", "add a PDB"),

@@ -45,7 +45,7 @@ def image_name_of(container: Container) -> str:
 
 def environment_of(manifests: Manifests, namespace: str, container: Container) -> dict[str, str]:
     """Return the variables with a literal value or one from a ConfigMap. Secrets are not read."""
-    config_maps, found = _config_maps(manifests), {}
+    config_maps, found = _config_maps(manifests), dict[str, str]()
     for source in container.rest.get("envFrom") or ():
         data = config_maps.get(f"{namespace}/{(source.get('configMapRef') or {}).get('name')}", {})
         found |= {source.get("prefix", "") + name: value for name, value in data.items()}

@@ -79,7 +79,7 @@ _USED_UNTYPED_FIELDS = re.compile(
 """Untyped fields that the kubelet, kube-proxy, the scheduler or admission reads."""
 
 _REPEATABLE_KINDS = (
-    *("Namespace", "ServiceAccount", "ConfigMap", "Secret", "CustomResourceDefinition"),
+    *("Namespace", "ServiceAccount", "ConfigMap", "Secret"),
     *("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "PriorityClass", "StorageClass"),
 )
 """Kinds for which several files may contain an identical object."""
@@ -221,7 +221,8 @@ def read_manifests_text(
         warnings += _warnings_about(row, item, place)
         known = first.setdefault((obj.kind, key_of(obj)), obj)
         if known is not obj and (
-            obj.kind == "Event" or (obj.kind in _REPEATABLE_KINDS and known == obj)
+            obj.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
+            or (obj.kind in _REPEATABLE_KINDS and known == obj)
         ):
             continue  # files may repeat a Namespace; Events are listed in two API groups
         objects.append(
@@ -408,6 +409,8 @@ def _read_object(
         message = f"expected a valid JSON number, found {number.text}"
         raise _located_error(Cause(path, INVALID, message), item, place)
     data = item.plain()
+    if row is KINDS.get(row.kind):
+        _drop_empty_choices(data.get("spec"))
     struct = openapi.struct_of(_string_of(item.value["apiVersion"]), row.kind)
     is_dumped = _has_field(item, ("metadata", "uid")) and _has_field(
         item, ("metadata", "resourceVersion")
@@ -463,6 +466,16 @@ def _apply_crd_schema(obj: Any, row: Kind, item: Located, place: SourceLocation)
         if not cause.message.startswith(NO_VALUE):  # may be a limit of our CEL evaluator
             raise _located_error(cause, item, place)
     return obj
+
+
+_DEFAULTED_CHOICES = ("podManagementPolicy", "concurrencyPolicy", "sessionAffinity", "type")
+"""Fields of a spec in which the API server cannot tell an empty string from an omitted value."""
+
+
+def _drop_empty_choices(spec: Any) -> None:
+    for name in _DEFAULTED_CHOICES if isinstance(spec, dict) else ():
+        if spec.get(name) == "":
+            del spec[name]
 
 
 def _located_error(cause: Cause, item: Located, place: SourceLocation) -> BadInput:

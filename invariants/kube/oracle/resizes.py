@@ -41,7 +41,7 @@ def reserved_spec(pod: Pod, *, with_desired: bool = True) -> PodSpec:
         return ResourceRequirements(requests, largest(desired.limits, actual.get("limits")))
 
     def resized(container: Container) -> Container:
-        status = reported.get(container.name, {})
+        status: Any = reported.get(container.name, {})
         return evolve(container, resources=reserved(container.resources, status))
 
     return evolve(

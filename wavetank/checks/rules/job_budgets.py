@@ -52,7 +52,8 @@ def _is_transient(job: Workload) -> bool:
 
 def _drain_server(plane: ControlPlane) -> list[Action]:
     servers = (pod for pod in plane.objects(Pod.kind) if pod.spec.restart_policy == "Always")
-    return [Drain(pod.spec.node_name) for pod in servers if pod.spec.node_name][:1]
+    nodes = [pod.spec.node_name for pod in servers if pod.spec.node_name]
+    return [Drain(node) for node in nodes[:1]]
 
 
 def _report(budget: Any, servers: Sequence[Workload], job: Workload) -> ManifestFinding:

@@ -34,6 +34,7 @@ from wavetank.model.api.pod import Container
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import CatchUp
+from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.kubelet.hooks import sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.life import next_end
@@ -245,7 +246,7 @@ def _suspect_replacement(
     owner, settings = with_scripts(workload, behaviours)
 
     def to_next_run(plane: ControlPlane) -> Iterator[Action]:
-        due = [when for when, _ in plane.processes["cronjob-controller"].later]
+        due = [when for when, _ in plane.processes[CRON_JOB.name].later]
         if due and (left := min(due) - plane.clock) > 0:
             yield from pass_time(plane, left)
 
@@ -275,7 +276,7 @@ def _job_before_cron_job() -> tuple[ExperimentStep, ...]:
     """Return steps in which a Job that ended during a wait is seen to have ended."""
 
     def others(plane: ControlPlane) -> list[Action]:
-        return [each for each in catch_up(plane) if each != CatchUp("cronjob-controller")]
+        return [each for each in catch_up(plane) if each != CatchUp(CRON_JOB.name)]
 
     return (others, others)
 
