@@ -76,6 +76,7 @@ class Targets:
     due: Callable[[int], tuple[InvariantGroup, ...]]
 
 
+@lru_cache(_CACHE_SIZE)
 def _tuple_getter(places: tuple[int, ...]) -> Projection:
     """Return a function that selects the items at these indexes of a tuple, as a tuple."""
     return itemgetter(*places) if len(places) > 1 else itemgetter(slice(places[0], places[0] + 1))
@@ -160,6 +161,10 @@ class Dispatcher:
         self._ghost_getters = {
             i: itemgetter(*(g.name for g in i.ghosts)) if i.ghosts else None for i in invariants
         }
+        self._indexed_ghosts = {
+            g: (g.name, g.fold, self._places[g], self._bits.get(g.name, 0)) for g in self.ghosts
+        }
+        self._delivery = lru_cache(_CACHE_SIZE)(self._make_delivery)
         self._topic_getters: dict[type, Callable[[Any], Hashable]] = {}
         self._of_topic: dict[Hashable, _Receivers] = {}
         self._concerned: dict[tuple[Any, ...], Subscribers] = {}
@@ -260,8 +265,7 @@ class Dispatcher:
         return self._indexed(due, unmet)
 
     def _indexed(self, ghosts: Iterable[Ghost[Any]], unmet: int) -> IndexedGhosts:
-        live = (g for g in ghosts if not self._gates[g] & unmet)
-        return tuple([(g.name, g.fold, self._places[g], self._bits.get(g.name, 0)) for g in live])
+        return tuple([self._indexed_ghosts[g] for g in ghosts if not self._gates[g] & unmet])
 
     def concerned_by(self, observed: tuple[Observation, ...], unmet: int = 0) -> Subscribers:
         """Return the subscribers to these observations, cached by their topics."""
@@ -295,18 +299,23 @@ class Dispatcher:
             inv, places = self._invariants[number], received[number]
             if self._gates[inv] & unmet:
                 continue
-            reading = self._ghost_getters[inv], len(inv.ghosts) > 1
             if inv.kind is Kind.HISTORY:
-                histories.append((inv, inv.name, inv.start, inv.check, *reading, places))
+                histories.append(self._delivery(inv, places))
             else:
-                row = rows.setdefault(places, len(rows))
-                seeing.append((inv, inv.check, self._places[inv], row, *reading))
+                seeing.append(self._delivery(inv, rows.setdefault(places, len(rows))))
         return Subscribers(
             tuple([self._indexed(ghosts, unmet) for ghosts, _ in receivers]),
             tuple(map(_tuple_getter, list(rows)[1:])),
             tuple(seeing),
             tuple(histories),
         )
+
+    def _make_delivery(self, inv: Invariant, observations: int | tuple[int, ...]) -> Any:
+        """Return an invariant's entry in ``Subscribers``. It is cached, so that they share it."""
+        reading = self._ghost_getters[inv], len(inv.ghosts) > 1
+        if inv.kind is Kind.HISTORY:
+            return inv, inv.name, inv.start, inv.check, *reading, observations
+        return inv, inv.check, self._places[inv], observations, *reading
 
     def _receivers_of(self, seen: Observation, topic: Hashable) -> _Receivers:
         """Return the ghost variables and the indexes of the invariants that receive ``seen``."""

@@ -31,10 +31,14 @@ SETUP_COST = 4
 class RequestFailureInjector(Generic[W]):
     """Short runs that replace one step with a fault named in ``faults`` that has the same
     fields.
+
+    At most ``max_waiting`` checkpoints wait for their turn.
     """
 
-    def __init__(self, faults: tuple[str, ...], random: Random) -> None:
-        self._faults, self._random = faults, random
+    def __init__(
+        self, faults: tuple[str, ...], random: Random, max_waiting: int = MAX_SITES
+    ) -> None:
+        self._faults, self._random, self._max_waiting = faults, random, max_waiting
         self._turns: Counter[str] = Counter()
         self._waiting: dict[str, Checkpoint[W]] = {}
         self._owed = 0.0
@@ -46,7 +50,7 @@ class RequestFailureInjector(Generic[W]):
             for place, moment in pool.moments.news() if self._faults else ():
                 if any(self._instead(moment)):
                     self._waiting[place] = moment
-                if len(self._waiting) > MAX_SITES:
+                if len(self._waiting) > self._max_waiting:
                     del self._waiting[max(self._waiting, key=self._turns.__getitem__)]
             yield run
 

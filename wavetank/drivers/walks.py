@@ -12,6 +12,7 @@ from itertools import islice
 from random import Random
 from typing import Any, Generic, TypeVar
 
+from wavetank.drivers.checkpoints import MAX_SITES
 from wavetank.drivers.corpus import Corpus, corpus_key, encode_actions, merge_corpora, sequences_for
 from wavetank.drivers.paced_walk import PacedWalk
 from wavetank.drivers.pool import RunPool
@@ -114,7 +115,8 @@ class MultiConfigWalk(Generic[W]):
         self._kept_states = kept_states or strategy_mix_of(self._layer).kept_states
         alone = len(configs) == 1
         faults = () if swarm is None else strategy_mix_of(self._layer).failures
-        self._failures: RequestFailureInjector[W] = RequestFailureInjector(faults, random)
+        waiting = MAX_SITES if kept_states is None else min(MAX_SITES, kept_states // 4)
+        self._failures: RequestFailureInjector[W] = RequestFailureInjector(faults, random, waiting)
         self._walks = [
             self._walk(config, random if alone else Random(random.getrandbits(32)))
             for config in configs
