@@ -20,6 +20,7 @@ from attrs import frozen
 
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.structural.formats import is_of_format
+from wavetank.model.api.structural.patterns import may_match
 from wavetank.model.api.structural.rules import Failed, Formatted, Maybe, Rules
 
 _STRING_LITERALS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
@@ -39,12 +40,14 @@ def _is_sorted(items: list[Any]) -> bool:
 
 
 def _find(text: str, pattern: str) -> str:
-    found = re.search(pattern, text)
+    found = re.search(pattern, text) if may_match(pattern, text) else None  # re fails slowly
     return "" if found is None else found.group()
 
 
 def _find_all(text: str, pattern: str, limit: int = -1) -> list[str]:
-    found = [each.group() for each in re.finditer(pattern, text)]
+    found = (
+        [each.group() for each in re.finditer(pattern, text)] if may_match(pattern, text) else []
+    )
     return found if limit < 0 else found[:limit]
 
 

@@ -36,7 +36,13 @@ DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 LOOKBACK_MINUTES = 24 * 60
 """How far back to search for a scheduled time, in minutes."""
 
-_SECONDS_PER_UNIT = {"h": HOUR, "m": 60, "s": 1, "ms": Fraction(1, 10**3), "ns": Fraction(1, 10**9)}
+_SECONDS_PER_UNIT: dict[str, int | Fraction] = {
+    "h": HOUR,
+    "m": 60,
+    "s": 1,
+    "ms": Fraction(1, 10**3),
+    "ns": Fraction(1, 10**9),
+}
 _DURATION_PART = re.compile(r"([\d.]+)([^\d.]+)")
 _MINUTES = re.compile(r"\*/(\d+) \* \* \* \*\Z")
 
