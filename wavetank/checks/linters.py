@@ -38,7 +38,7 @@ CHECKS_BY_FINDING: Mapping[str, ChecksByTool] = {
     "a budget blocks every drain": _by_tool(
         "pdb-max-unavailable pdb-min-available",
         "poddisruptionbudget-has-policy",
-        "pdbDisruptionsIsZero pdbMinAvailableGreaterThanOrEqualToHPAMinReplicas",
+        "pdbDisruptionsIsZero pdbMinAvailableGreaterThanHPAMinReplicas",
     ),
     "a drain waits for pods that fail": _by_tool("pdb-unhealthy-pod-eviction-policy"),
     "the loss of a node is an outage": _by_tool(
@@ -88,7 +88,7 @@ FIELD_BY_CHECK: Mapping[str, str] = {
     check: blamed
     for blamed, checks in {
         "minReplicas": "hpa-minimum-three-replicas horizontalpodautoscaler-replicas "
-        "hpaMinAvailability pdbMinAvailableGreaterThanOrEqualToHPAMinReplicas",
+        "hpaMinAvailability pdbMinAvailableGreaterThanHPAMinReplicas",
         "maxUnavailable": "pdb-max-unavailable",
         "minAvailable": "pdb-min-available",
         "neither": "poddisruptionbudget-has-policy",
