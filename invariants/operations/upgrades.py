@@ -129,6 +129,12 @@ def _uses(obj: Any, other: Any) -> bool:
         role = encode_object(obj).get("roleRef", {})
         is_named = (role.get("kind"), role.get("name")) == (other.kind, name)
         return is_named and space in ("", obj.metadata.namespace)
+    if obj.kind == "Ingress" and other.kind == "Secret":
+        secrets = (each.get("secretName") for each in obj.spec.rest.get("tls") or ())
+        return obj.metadata.namespace == space and name in secrets
+    if obj.kind == "StatefulSet" and other.kind == "StorageClass":
+        claims = (each.get("spec") or {} for each in obj.spec.volume_claim_templates)
+        return any(each.get("storageClassName") == name for each in claims)
     if obj.kind == "Ingress":
         return other.kind == Service.kind and any(w.service == key_of(other) for w in ways_of(obj))
     pod = _template_pod(obj) if obj.kind in _POD_OWNERS else None

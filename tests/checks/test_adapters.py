@@ -72,12 +72,37 @@ ACROSS = [*WEB, gateway(EDGE), route(EDGE, backend={"namespace": "default"})]
 TLS = {"protocol": "HTTPS", "tls": {"certificateRefs": [{"name": "tls", "namespace": "default"}]}}
 CERTIFICATE = [obj("Secret", "tls"), gateway(EDGE, **TLS)]
 REFERENCE = {"template": None, "workloadRef": {"kind": "Deployment", "name": "base"}}
+ROUTING = {"nginx": {"stableIngress": "web"}}
+NGINX = {"canary": {"stableService": "web", "canaryService": "next", "trafficRouting": ROUTING}}
 
 FAULTS = {
     "budget": ([rollout(), BUDGET], "pdb-blocks-drain", "pods of Rollout web"),
     "strategy": ([rollout({"canary": {}} | BLUE_GREEN), service()], "argo-rollout-invalid", "two"),
     "label": ([rollout(BLUE_GREEN), service(selector={"a": "b"})], "argo-rollout-invalid", "a=b"),
     "Service": ([rollout(BLUE_GREEN), service("webb")], "argo-rollout-reference-missing", "'webb'"),
+    "analysis": (
+        [
+            rollout({"canary": {"analysis": {"templates": [{"templateName": "error"}]}}}),
+            obj("AnalysisTemplate", "errors", "argoproj.io/v1alpha1"),
+        ],
+        "argo-rollout-reference-missing",
+        "'errors'",
+    ),
+    "Ingress": (
+        [
+            rollout(NGINX),
+            service(),
+            service("next"),
+            obj("Ingress", "web", "networking.k8s.io/v1", spec={"rules": [{"host": "a.org"}]}),
+        ],
+        "argo-rollout-invalid",
+        "no rule",
+    ),
+    "scaled template": (
+        [workload(replicas=0), rollout(template=None, workloadRef={"name": "web"}), autoscaler()],
+        "hpa-target-missing",
+        "never scaled",
+    ),
     "minimum": ([workload(replicas=4), scaled(), BUDGET], "pdb-blocks-drain", "ScaledObject auto"),
     "both": ([rollout(replicas=4), scaled(kind="Rollout"), BUDGET], "pdb-blocks-drain", "Rollout"),
     "target": ([workload(), scaled(target="api")], "hpa-target-missing", "ScaledObject auto"),

@@ -64,6 +64,14 @@ CALLER = workload(pods=template(env=[{"name": "DB", "value": "postgres://db:5432
 ACCOUNT_USER = workload(pods=template(pod={"serviceAccountName": "web"}))
 ROLLOUT = workload(kind="Rollout", strategy={"canary": {}})
 TAKES_OVER = {"kind": "Deployment", "name": "web", "scaleDown": "onsuccess"}
+SECURED = obj(
+    "Ingress",
+    "i",
+    "networking.k8s.io/v1",
+    spec={"rules": [{"host": "a.org"}], "tls": [{"secretName": "key"}]},
+)
+DISK = {"metadata": {"name": "data"}, "spec": claim(storageClassName="disk")["spec"]}
+ON_DISK = workload(kind="StatefulSet", volumeClaimTemplates=[DISK])
 
 FAULTS = {
     "selector": (
@@ -148,6 +156,8 @@ FAULTS = {
         REMOVED,
         "data is lost",
     ),
+    "used certificate": ([secret("a"), SECURED], [SECURED], REMOVED, "Ingress default/i"),
+    "used class": ([storage(True), ON_DISK], [ON_DISK], REMOVED, "never bind"),
     "called Service": ([service("db"), CALLER], [CALLER], REMOVED, "Service default/db"),
     "quota": ([quota(2), workload()], [quota(2), workload(pods=TIERED)], STALLS, "exceeded quota"),
     "capacity": (

@@ -4,6 +4,7 @@ import pytest
 
 from tests.checks.upgrade_inputs import node, obj, template, workload, write
 from wavetank.cli import main
+from wavetank.manifests.dump import read_dump
 
 NODES = [node(name, 1, **{"karpenter.sh/nodepool": "pool"}) for name in "ab"]
 LARGE = template(resources={"requests": {"cpu": 1}})
@@ -61,3 +62,15 @@ def test_do_not_disrupt_is_a_warning(node_spec, warns, tmp_path, capsys):
     path = write(tmp_path, "cluster", [*NODES, pool(**node_spec), workload(pods=pods)])
     assert main(["whatif", "upgrade", path, "--no-save"]) == 0
     assert ("do-not-disrupt" in capsys.readouterr().out) is warns
+
+
+def test_the_reader_of_large_dumps_keeps_pools_and_the_annotation(tmp_path):
+    meta = {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}
+    pod = obj("Pod", "p", meta=meta, spec=template()["spec"])
+    second = pool() | {"metadata": {"name": "second"}}
+    path = write(
+        tmp_path, "dump", [obj("List", "", items=[*NODES, pool(), second, pod]) | {"metadata": {}}]
+    )
+    found = read_dump([path], large=0)
+    assert found.of_kind("Pod")[0].metadata.annotations == meta["annotations"]
+    assert [each.name for each in found.resources] == ["pool", "second"]

@@ -71,7 +71,8 @@ class Resource:
         for index, key in _PATH_PART.findall(path):
             if not isinstance(value, list if index else dict):
                 raise self.error(path, "its parent field has the wrong type")
-            value = (value[int(index) :] or [None])[0] if index else value.get(key)
+            parent: Any = value
+            value = (parent[int(index) :] or [None])[0] if index else parent.get(key)
             if value is None:
                 return default
         if type(default) in _TYPE_NAMES and type(value) is not type(default):

@@ -61,6 +61,8 @@ _REMOVAL_EFFECTS = {
     "ServiceAccount": "running pods lose their API access, and no new pod can be created",
     "Service": "its name no longer resolves, so requests to it fail",
     "CustomResourceDefinition": "all custom resources of its kind are deleted with it",
+    "StorageClass": "new claims of that class never bind",
+    "Secret": "a new or restarted pod that uses it cannot start, and an Ingress loses its certificate",
     "Namespace": "everything in it is deleted with it",
     "Role": "the binding's subjects lose their permissions",
     "ClusterRole": "the binding's subjects lose their permissions",

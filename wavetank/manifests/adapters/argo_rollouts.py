@@ -41,6 +41,8 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
     """Yield the Deployment for a Rollout, and the reasons why its controller would reject it."""
     problems = list(_check_strategy(resource))
     yield from problems
+    yield from _check_analyses(resource, inputs)
+    yield from _check_ingress(resource, inputs)
     source = resource
     if resource.get("spec.workloadRef", {}):
         kind = resource.get("spec.workloadRef.kind", "Deployment")
@@ -55,6 +57,7 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
         scales_down = resource.get("spec.workloadRef.scaleDown", "never") != "never"
         if scales_down or not found.get("spec.replicas", 1):
             yield Replace(found)
+            yield from _check_autoscalers(resource, inputs, found)
     template = source.get("spec.template", {})
     labels = dict(source.get("spec.template.metadata.labels", {}))
     yield from _check_services(resource, inputs, labels)
@@ -155,16 +158,61 @@ def _check_services(
             yield Replace(service, {**service.data, "spec": spec})
 
 
+def _check_analyses(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    analyses = (
+        *(f"{step}.analysis" for step in resource.items(f"{CANARY}.steps")),
+        f"{CANARY}.analysis",
+        *(f"{BLUE_GREEN}.{when}PromotionAnalysis" for when in ("pre", "post")),
+    )
+    kind = "AnalysisTemplate.argoproj.io"
+    for path in (path for each in analyses for path in resource.items(f"{each}.templates")):
+        is_known = inputs.get(kind, resource.namespace, resource.get(f"{path}.templateName", ""))
+        if not is_known and not resource.get(f"{path}.clusterScope", False):
+            yield from _missing(resource, inputs, f"{path}.templateName", kind)
+
+
+def _check_ingress(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    path = f"{CANARY}.trafficRouting.nginx.stableIngress"
+    name, stable = resource.get(path, ""), resource.get(f"{CANARY}.stableService", "")
+    if not (name and stable):
+        return
+    ingress = inputs.get("Ingress", resource.namespace, name)
+    if ingress is None:
+        yield from _missing(resource, inputs, path, "Ingress")
+        return
+    paths = (p for rule in ingress.items("spec.rules") for p in ingress.items(f"{rule}.http.paths"))
+    if all(ingress.get(f"{each}.backend.service.name") != stable for each in paths):
+        why = f"names Ingress {name}, which has no rule for its stableService {stable}"
+        yield _invalid(path, why, f"point a rule of the Ingress at Service {stable}")
+
+
+def _check_autoscalers(
+    resource: Resource, inputs: Inputs, source: Resource
+) -> Iterator[Problem | Replace]:
+    """Report autoscalers that still target the workload which only lends its template."""
+    for each in inputs.all("HorizontalPodAutoscaler", resource.namespace):
+        target = each.get("spec.scaleTargetRef.kind"), each.get("spec.scaleTargetRef.name")
+        if target == (source.kind, source.name):
+            yield Replace(each)
+            yield Problem(
+                "hpa-target-missing",
+                "spec.workloadRef",
+                f"is never scaled: {each.title} targets its workloadRef, which has no pods",
+                "set scaleTargetRef to the Rollout, with apiVersion: argoproj.io/v1alpha1",
+            )
+
+
 def _missing(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterator[Problem]:
     """Report a missing object. It is a warning unless the input has others of its kind."""
     if resource.get("status.availableReplicas", 0):
         return
     name = resource.get(path, "")
     others = [each.name for each in inputs.all(kind, resource.namespace)]
+    kind = kind.partition(".")[0]
     yield Problem(
         MISSING,
         path,
-        f"is Degraded and creates no pods without {kind} {name}, which is not in the manifests"
+        f"is Degraded (InvalidSpec) without {kind} {name}, which is not in the manifests"
         + did_you_mean(name, others),
         f"add the {kind}, or correct {path.removeprefix('spec.')}",
         "error" if others else "warning",

@@ -230,9 +230,13 @@ def _grants(inputs: Inputs, namespace: str) -> Iterator[Grant]:
         for source in each.items("spec.from"):
             for to in each.items("spec.to"):
                 yield Grant(
-                    *(each.get(f"{source}.{name}", "") for name in ("group", "kind", "namespace")),
-                    *(each.get(f"{to}.{name}", "") for name in ("group", "kind")),
-                    *(namespace, each.get(f"{to}.name", "")),
+                    from_group=each.get(f"{source}.group", ""),
+                    from_kind=each.get(f"{source}.kind", ""),
+                    from_namespace=each.get(f"{source}.namespace", ""),
+                    to_group=each.get(f"{to}.group", ""),
+                    to_kind=each.get(f"{to}.kind", ""),
+                    to_namespace=namespace,
+                    to_name=each.get(f"{to}.name", ""),
                 )
 
 
