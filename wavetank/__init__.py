@@ -302,6 +302,8 @@ if TYPE_CHECKING:
     from wavetank.traces.replay import ReplayResult as ReplayResult
     from wavetank.serve.cluster import serving as serving
     from wavetank.serve.cluster import Cluster as Cluster
+    from wavetank.checks.runner import check as check
+    from wavetank.checks.runner import CheckResult as CheckResult
     from wavetank.checks.placement import place as place
     from wavetank.checks.placing.questions import Question as Question
     from wavetank.support.errors import BadInput as BadInput

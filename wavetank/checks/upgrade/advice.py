@@ -62,7 +62,7 @@ _REMOVAL_EFFECTS = {
     "Service": "its name no longer resolves, so requests to it fail",
     "CustomResourceDefinition": "all custom resources of its kind are deleted with it",
     "StorageClass": "new claims of that class never bind",
-    "Secret": "a new or restarted pod that uses it cannot start, and an Ingress loses its certificate",
+    "Secret": "a new pod that uses it cannot start, and an Ingress loses its certificate",
     "Namespace": "everything in it is deleted with it",
     "Role": "the binding's subjects lose their permissions",
     "ClusterRole": "the binding's subjects lose their permissions",
