@@ -155,19 +155,21 @@ def claims_wanted(pod: Pod, snapshot: Any) -> tuple[Devices, set[str]] | Refusal
         for request in (each for ways in devices.requests((kind, key)) for each in ways):
             if request["deviceClassName"] not in devices.classes:
                 return never(f"device class {request['deviceClassName']} does not exist")
-    shared = {each for each in references if each[0] == ResourceClaim.kind}
+    shared = {
+        each for each in references if each[0] == ResourceClaim.kind and _is_local(devices, each)
+    }
     return devices, {
         info.name
         for info in (snapshot.nodes if shared else ())
-        for other in info.pods
-        for reference in shared.intersection(references_of(other))
-        if _is_local(devices, reference, info.name)
+        if any(shared.intersection(references_of(other)) for other in info.pods)
     }
 
 
-def _is_local(devices: Devices, reference: Reference, node: str) -> bool:
-    local = devices.by_node.get(node, ())
-    return any(devices.suitable(e, local) for ways in devices.requests(reference) for e in ways)
+def _is_local(devices: Devices, reference: Reference) -> bool:
+    """Return whether a claim has a request that no network-attached device suits."""
+    attached = devices.by_node.get("", ())
+    requests = devices.requests(reference)
+    return not all(any(devices.suitable(way, attached) for way in ways) for ways in requests)
 
 
 def dynamic_resources(pod: Pod, info: Any, state: tuple[Devices, set[str]]) -> Refusal | None:
@@ -184,8 +186,13 @@ def dynamic_resources(pod: Pod, info: Any, state: tuple[Devices, set[str]]) -> R
             if reference[0] == ResourceClaim.kind:
                 shared.add(reference)
             for ways in devices.requests(reference):
-                if not any(_take(devices, way, present, taken) for way in ways) and each is pod:
+                if any(_take(devices, way, present, taken) for way in ways):
+                    continue
+                if each is pod:
                     return NO_DEVICES_LEFT
+                # Some devices of a running pod have disappeared. It keeps the others.
+                left = [at for way in ways for at in devices.suitable(way, present)]
+                taken.update({at: [at] for at in left if at not in taken})
     return None
 
 

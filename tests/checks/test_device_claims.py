@@ -13,6 +13,7 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.users import DeleteObject, Scale
 from wavetank.model.scheduler import devices
 from wavetank.model.scheduler.device_selectors import selects
 from wavetank.model.worlds.kube import KUBE
@@ -87,6 +88,16 @@ def test_the_scheduler_counts_devices(objects, nodes):
     run = schedule(GPU, *objects)
     assert sorted(pod.spec.node_name for pod in run.world.objects("Pod")) == nodes
     assert not run.findings
+
+
+def test_a_shared_claim_keeps_its_node_when_the_slice_is_deleted():
+    run = schedule(GPU, claim(kind="ResourceClaim"), trainer(1, SHARED), gpus("n2", "a"))
+    assert run.try_step(DeleteObject(f"ResourceSlice n2-{DRIVER}"))
+    assert run.try_step(Scale("default/train", 2))
+    for _ in range(4):
+        assert not run.follow(calm_round(run.world))
+    assert not run.world.objects("ResourceSlice")
+    assert [pod.spec.node_name for pod in run.world.objects("Pod")] == ["n2", "n2"]
 
 
 def test_the_invariant_catches_a_device_given_twice(monkeypatch):

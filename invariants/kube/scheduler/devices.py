@@ -44,15 +44,16 @@ def devices_are_not_overcommitted(
     if not attempt.has_default_filters or not all(map(_is_exclusive, slices)):
         return
     own = dict(_claims(view, pod))
-    claims = dict(own)
+    held: dict[str, Any] = {}
     for other, on in attempt.placed:
         theirs = dict(_claims(view, other))
         if on == node:
-            claims |= theirs
-        elif shared := [k for k in own if k in theirs and _count(own[k]) and _has(slices, on)]:
+            held |= theirs
+        elif shared := [k for k in own if k in theirs and _count(own[k])]:
             yield f"{seen.sentence()}, although its claim {shared[0]} is in use on node {on}"
-    wanted = sum(map(_count, claims.values()), Counter[str]())
-    for name in sorted(sum(map(_count, own.values()), Counter[str]())):
+    new = sum((_count(spec) for key, spec in own.items() if key not in held), Counter[str]())
+    wanted = sum(map(_count, held.values()), new)
+    for name in sorted(new):
         device_class = view.get("DeviceClass", name)
         selectors = device_class.spec.rest.get("selectors") or () if device_class else ()
         tests = (_DRIVER_TEST.fullmatch(each["cel"]["expression"]) for each in selectors)
@@ -94,9 +95,13 @@ def _claims(view: View, pod: Any) -> Iterator[tuple[str, Any]]:
 
 
 def _count(spec: Any) -> Counter[str]:
-    """Return the devices that a claim takes at least, by class."""
+    """Return the devices that a claim takes at least, by class.
+
+    Requests with selectors of their own are left out, since their devices may be gone.
+    """
     found: Counter[str] = Counter()
     for request in (spec.get("devices") or {}).get("requests") or ():
-        if (exactly := request.get("exactly")) and not exactly.get("adminAccess"):
+        exactly = request.get("exactly")
+        if exactly and not exactly.get("adminAccess") and not exactly.get("selectors"):
             found[exactly["deviceClassName"]] += exactly.get("count") or 1
     return found
