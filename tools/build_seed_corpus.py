@@ -1,8 +1,9 @@
 """Rebuilds the shipped seed corpus: ``python tools/build_seed_corpus.py [CPU_SECONDS] [SEED]``.
 
-It plays the present seeds on the unmodified model, and searches for that many seconds for scenarios
-that reach further conditions. New scenarios are minimized. All are then ranked by the conditions
-that they add per step, and those that add none are dropped, unless they are marked ``written``.
+It plays the present seeds and the converted conformance scenarios on the unmodified model, and
+searches for that many seconds for scenarios that reach further conditions. New scenarios are
+minimized. All are then ranked by the conditions that they add per step, and those that add none are
+dropped, unless they are marked ``written``.
 
 A violation on the unmodified model is printed, left out, and makes the exit code 1. Ctrl-C ends the
 search early and keeps its results.
@@ -19,6 +20,7 @@ from contextlib import suppress
 from random import Random
 
 from attrs import evolve, frozen
+from conformance_seeds import conformance_scenarios
 
 from wavetank.conditions.recording import Probes, record_conditions
 from wavetank.extensions import invariants_for
@@ -72,6 +74,13 @@ class Builder:
                 measured = evolve(scenario, steps=outcome.scenario.steps)
                 yield Entry(measured, outcome.features, small_steps_checked() - before + START_COST)
 
+    def with_new_conditions(self, scenarios: Iterable[Scenario]) -> Iterator[Scenario]:
+        """Yield the scenarios that reach further conditions, minimized."""
+        for scenario in scenarios:
+            outcome = self.unchecked.play(scenario)
+            if outcome is not None and (new := outcome.features - self.search.seen):
+                yield self.minimize(evolve(outcome, new=new))
+
     def explore(self, seconds: float) -> list[Outcome]:
         found, until = [], time.process_time() + seconds
         with suppress(KeyboardInterrupt):
@@ -123,6 +132,7 @@ def main(seconds: float = 0, seed: float = 0) -> int:
         builder = Builder(probes, int(seed))
         entries = list(builder.measure(shipped_seeds()))
         print(f"{len(entries)} seeds reach {len(probes.reached()):,} conditions", flush=True)
+        entries += builder.measure(builder.with_new_conditions(conformance_scenarios()))
         entries += builder.measure(map(builder.minimize, builder.explore(seconds)))
         ranked = rank(entries)
         steps = sum(each.cost - START_COST for each in ranked)

@@ -3,7 +3,7 @@
 Every module in and below this package is discovered and checked without registration.
 ``wavetank invariants --component NAME`` lists the invariants of one folder.
 
-An invariant with an ``anomaly`` is false of real Kubernetes, and is checked only in a hunt for that
-anomaly. A ``sometimes`` invariant is a coverage target: a state that a bug needs before it can do
-harm, and from which the random search continues.
+An invariant with an ``anomaly`` is false of real Kubernetes, and is excused in the runs that
+contain its trigger. A ``sometimes`` invariant is a coverage target: a state that a bug needs before
+it can do harm, and from which the random search continues.
 """

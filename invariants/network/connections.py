@@ -10,9 +10,13 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.endpoints import backend_pods, endpoint_conditions
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.services.outcome import ANSWERED, Continued
 from wavetank.model.world import Action
 
@@ -41,11 +45,41 @@ def connections_last_while_their_pods_run(
                 )
 
 
+def _ready_endpoints(plane: ControlPlane, service: Service | None) -> set[str]:
+    """Return the UIDs of the pods that should be ready endpoints of the Service."""
+    if service is None:
+        return set()
+    behind = backend_pods(service, plane.objects(Pod.kind))
+    return {pod.metadata.uid for pod in behind if endpoint_conditions(service, pod)[0]}
+
+
+@trigger(
+    "network",
+    sees=(ApiEvent,),
+    of=(Pod.kind, Service.kind),
+    only=Only(verbs=("updated", "deleted")),
+)
+def pod_left_the_endpoints(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A pod stops being a ready endpoint of a Service, to which connections may still be open."""
+    if seen.kind == Service.kind:
+        left = _ready_endpoints(before, before.object(Service.kind, seen.key))
+        left -= _ready_endpoints(after, after.object(Service.kind, seen.key))
+        return [(seen.key, uid) for uid in left]
+    was, now = seen.before or seen.obj, () if seen.verb == "deleted" else (seen.obj,)
+    return [
+        (key_of(each), seen.uid)
+        for each in after.objects(Service.kind)
+        if endpoint_conditions(each, was)[0]
+        and not any(endpoint_conditions(each, pod)[0] for pod in backend_pods(each, now))
+    ]
+
+
 @transition(
     "network",
     source="kubernetes/kubernetes issues 100698 and 38456",
     sees=(Continued,),
     anomaly="N7",
+    unless=pod_left_the_endpoints,
 )
 def connections_end_with_their_endpoints(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Continued, ...]
@@ -57,10 +91,9 @@ def connections_end_with_their_endpoints(
         service = before.object(Service.kind, seen.service)
         if seen.outcome.fate != ANSWERED or service is None:
             continue
-        behind = backend_pods(service, before.objects(Pod.kind))
-        ready = {pod.metadata.uid for pod in behind if endpoint_conditions(service, pod)[0]}
-        if seen.uid not in ready:
-            yield (
+        if seen.uid not in _ready_endpoints(before, service):
+            yield about(
+                (seen.service, seen.uid),
                 f"{seen.sentence()}, although that pod is no longer a ready endpoint of Service "
-                f"{seen.service}"
+                f"{seen.service}",
             )

@@ -11,10 +11,12 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.endpoints import backend_pods
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.network.kube_proxy import slices_of
-from wavetank.invariants.network.requests import serving_pod_keys
+from wavetank.invariants.network.requests import routing_may_be_outdated, serving_pod_keys
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
@@ -80,10 +82,34 @@ def last_request_from_afar(
     return known
 
 
+@ghost("network", start=lambda plane: False, sees=(Requested,))
+def hints_did_not_apply(
+    found: bool, before: ControlPlane, seen: Requested, after: ControlPlane
+) -> bool:
+    """Whether the last request to leave its zone met outdated routing, or hints that kube-proxy
+    ignores.
+
+    It ignores them unless every endpoint has a zone, and for endpoints that are terminating.
+    """
+    if not last_request_from_afar("", before, seen, after):
+        return found
+    service = after.object(Service.kind, seen.service)
+    slices = slices_of(service, after.objects(EndpointSlice.kind))
+    zones = ((e.rest.get("zone"), zone_of(after, e.node_name)) for s in slices for e in s.endpoints)
+    entry = after.machines[seen.entry].node
+    return (
+        routing_may_be_outdated(after, service)
+        or any(not listed or listed != zone for listed, zone in zones)
+        or entry.metadata.labels.get(ZONE_LABEL) != zone_of(after, seen.entry)
+        or any(map(is_deleting, backend_pods(service, after.objects("Pod"))))
+    )
+
+
 @always(
     "network",
     source="KEP-4444: Traffic Distribution for Services (a preference, not a guarantee)",
     anomaly="N6",
+    unless=hints_did_not_apply,
     reads=lambda plane: None,
     ghosts=(last_request_from_afar,),
 )

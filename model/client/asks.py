@@ -85,10 +85,13 @@ class Reconciled:
     - ``requeue_after``: seconds after which to reconcile the key again even without a change; 0 for
       immediately, None for never.
     - ``note``: a short clause that describes the decision, shown in counterexample steps.
+    - ``is_rate_limited``: the requeue goes through the work queue's rate limiter, as with
+      ``AddRateLimited``. That back-off starts at milliseconds, and takes no simulated time.
     """
 
     requeue_after: int | None = None
     note: str = ""
+    is_rate_limited: bool = field(default=False, eq=False, repr=False, metadata={"digest": False})
 
 
 Reconciling: TypeAlias = Program[Ask, Any, Reconciled | None]
@@ -99,8 +102,8 @@ A reconcile may return None; its key is then requeued if its last response was a
 
 
 def try_again(note: str = "") -> Reconciled:
-    """Return the result of a failed reconcile, which requeues the key immediately."""
-    return Reconciled(requeue_after=0, note=note)
+    """Return the result of a failed reconcile, which requeues the key with a rate limit."""
+    return Reconciled(requeue_after=0, note=note, is_rate_limited=True)
 
 
 def again_after(answer: Response) -> Reconciled:

@@ -97,12 +97,14 @@ class ReconcileRan(Observation):
     - ``process``, ``key``: the process and the reconciled key.
     - ``note``: a short clause that describes the decision.
     - ``requeue_after``: seconds until the next reconcile, or None to wait for a change.
+    - ``is_rate_limited``: whether the requeue is a back-off after a failure.
     """
 
     process: ProcessName
     key: Hashable
     note: str = ""
     requeue_after: int | None = None
+    is_rate_limited: bool = field(default=False, eq=False, repr=False, metadata={"digest": False})
 
     def sentence(self) -> str:
         if self.note:

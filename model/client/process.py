@@ -404,7 +404,7 @@ def _finish(
 ) -> tuple[Process, ReconcileRan]:
     """Finish a program and requeue its key as its result specifies."""
     result = result or Reconciled()
-    ran = ReconcileRan(process.name, key, result.note, result.requeue_after)
+    ran = ReconcileRan(process.name, key, result.note, result.requeue_after, result.is_rate_limited)
     again = result.requeue_after
     if again is None:
         return process, ran

@@ -71,7 +71,7 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
 
     A module that calls this from its own ``__getattr__`` passes ``callers=2``.
     """
-    if not name.startswith("_"):
+    if not name.startswith("__"):
         for old in (f"{module}:{name}", f"{module}.{name}"):
             if new := aliases().get(old):
                 place, _, attribute = new.partition(":")

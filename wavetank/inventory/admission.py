@@ -17,11 +17,12 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import Any, NamedTuple
 
+from wavetank.compat.imports import warn_deprecated
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.inventory.workloads import namespace_labels, resolve_namespace_selectors
 from wavetank.manifests import Manifests
 from wavetank.model.api.affinity import PodAffinity, PodAffinityTerm
-from wavetank.model.api.carried import text_of
+from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.objects import as_stored
@@ -33,6 +34,7 @@ from wavetank.model.apiserver.admission.about import CREATE, About
 from wavetank.model.apiserver.admission.hooks import is_for
 from wavetank.model.apiserver.admission.lifecycle import is_terminating
 from wavetank.model.apiserver.admission.pod_security import PRIVILEGED, standard_of
+from wavetank.model.apiserver.admission.limits import amounts_in
 from wavetank.model.apiserver.admission.priority import class_of
 from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
 from wavetank.model.apiserver.requests import Response
@@ -116,6 +118,19 @@ class Admission:
         self._shapes: dict[Hashable, int] = {}
         self._shape_by_identity: dict[Hashable, tuple[int, PodSpec]] = {}
         self._reviews: dict[tuple[int, bool], AdmissionReview] = {}
+
+    @property
+    def defaults(self) -> dict[str, list[dict[str, int]]]:
+        """Deprecated: the default container requests of the LimitRanges, by namespace."""
+        warn_deprecated("Admission.defaults", "Admission.review")
+        found: dict[str, list[dict[str, int]]] = defaultdict(list)
+        for each in self.manifests.of_kind("LimitRange"):
+            found[each.metadata.namespace] += [
+                amounts_in(within(item, "defaultRequest"))
+                for _, item in items_of(each.spec.rest, "limits")
+                if text_of(item, "type") == "Container"
+            ]
+        return found
 
     def _all(self, kind: str, namespace: str = "") -> tuple[Any, ...]:
         return tuple(self._by_namespace.get((kind, namespace), ()))

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from attrs import define, evolve, field
 
+from wavetank.compat.imports import warn_deprecated
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.budgets import KINDS_WITHOUT_SCALE, OwnedPods, compute_budget_status
 from wavetank.inventory.creation import Creation, PodCreator
@@ -83,6 +84,14 @@ class PodIndex:
     @creator.default
     def _new_creator(self) -> PodCreator:
         return PodCreator(self.admission)
+
+    @property
+    def excess(self) -> dict[str, list[tuple[Any, str, int]]]:
+        """Deprecated: by namespace, (quota, resource, amount) for each usage above its limit."""
+        from wavetank.compat.quotas import overdrawn
+
+        warn_deprecated("Facts.excess", "PodIndex.creator.quotas")
+        return {space: overdrawn(self, space) for space in self.creator.quotas.by_namespace}
 
     def assume(self, sentence: str, *about: str) -> None:
         """Record an assumption about these objects. Each sentence is reported once."""

@@ -358,13 +358,8 @@ def a_daemon_that_may_stay_is_left_alone(nothing: None, seen: Asked) -> Iterator
     owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
     if owner is None or pod is None or pod.status.phase in TERMINAL_PHASES:
         return
-    uid, spec, node = owner.metadata.uid, owner.spec.template.spec, view.get(Node, target_node(pod))
-    if (
-        node is None
-        or spec.affinity is not None
-        or spec.node_name
-        or not daemon_pod_range(owner, node)[1]
-    ):
+    uid, node = owner.metadata.uid, view.get(Node, target_node(pod))
+    if node is None or not daemon_pod_range(owner, node)[1]:
         return
     versions = view.list(ControllerRevision, owner.metadata.namespace)
     owned = view.managed_by(ControllerRevision, uid)

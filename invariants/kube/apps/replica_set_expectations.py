@@ -69,17 +69,15 @@ def expectations_prevent_surplus_pods(
     source="kubernetes/kubernetes issue 129795: expectations expire",
     start=CreatedPods(),
     anomaly="B2",
+    unless=a_pod_may_arrive_unexpected,
+    of=("Pod",),
     sees=CREATION_OBSERVATIONS,
     by=(REPLICA_SET_CONTROLLER,),
 )
 def expectations_hold_for_ever(
     unseen: CreatedPods, seen: Observation
 ) -> Generator[str, None, CreatedPods]:
-    """A ReplicaSet creates no pod beyond spec.replicas, however long its cache lags.
-
-    Outside a hunt for B2, ``expectations_prevent_surplus_pods`` checks this for every ReplicaSet
-    whose controller has not stopped waiting for its cache.
-    """
+    """A ReplicaSet creates no pod beyond spec.replicas, however long its cache lags."""
     return (yield from _check_creation(unseen, seen))
 
 

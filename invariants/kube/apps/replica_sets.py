@@ -8,10 +8,11 @@ compared with the pods in the controller's cache. See also
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from math import floor, inf, log2
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -23,6 +24,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_active_for,
     is_ready,
 )
+from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
@@ -295,23 +297,58 @@ def _is_scale_down_deletion(seen: ApiEvent) -> bool:
     return seen.by == "replicaset-controller" and isinstance(seen.request, Delete)
 
 
+SCALE_DOWN_DELETIONS = Only(requests=(Delete,), writers=(REPLICA_SET_CONTROLLER,))
+
+
+def _active_siblings(pods: Iterable[Pod], pod: Pod) -> list[Pod]:
+    owner = controller_of(pod)
+    return [each for each in pods if controller_of(each) == owner and is_active(each)]
+
+
+@ghost(
+    "kube", start=lambda plane: False, sees=(ApiEvent,), of=(Pod.kind,), only=SCALE_DOWN_DELETIONS
+)
+def victim_was_not_ranked_by_node(
+    found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> bool:
+    """Whether the last scale-down did not rank its victim by the stored pods on each node.
+
+    It deleted several pods or had a stale cache, deletion costs or other revisions came first, or
+    the ReplicaSet has no Deployment.
+    """
+    view, key = view_of_writer(before, seen), _replica_set_key(seen.obj)
+    rs = view.get(ReplicaSet, key) if view and key else None
+    if view is None or rs is None:
+        return True
+    pods = _active_siblings(before.objects(Pod.kind), seen.obj)
+    return (
+        len(pods) != rs.spec.replicas + 1
+        or pods != _active_siblings(view.list(Pod), seen.obj)
+        or any(DELETION_COST_ANNOTATION in pod.metadata.annotations for pod in pods)
+        or any(pod.status.phase != "Running" for pod in pods)
+        or sorted(_related_pod_nodes(view, rs)) != sorted(pod.spec.node_name for pod in pods)
+    )
+
+
 @transition(
     "kube",
     source="kubernetes/kubernetes issue 111443",
     sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=SCALE_DOWN_DELETIONS,
     anomaly="B13",
+    unless=victim_was_not_ranked_by_node,
 )
 def a_scale_down_keeps_pods_spread(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """When all pods are ready, a scale-down deletes a pod from a node that has the most pods.
 
-    Kubernetes ranks the pods only once per sync, and by other criteria first. Other hunts check
-    ``the_least_useful_pods_go_first`` instead.
+    Kubernetes ranks the pods only once per sync, and by other criteria first.
     """
-    for seen in observed:
-        pods = [pod for pod in before.objects(Pod.kind) if is_active(pod)]
-        if _is_scale_down_deletion(seen) and all(map(is_ready, pods)):
+    for seen in filter(_is_scale_down_deletion, observed):
+        pods = _active_siblings(before.objects(Pod.kind), seen.obj)
+        if is_active(seen.before or seen.obj) and all(map(is_ready, pods)):
             per_node, node = Counter(pod.spec.node_name for pod in pods), seen.obj.spec.node_name
             for other in (name for name in per_node if per_node[name] > per_node[node]):
                 yield (

@@ -19,13 +19,19 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
 from wavetank.invariants.kube.oracle.rollouts import is_scaling, owned_replica_sets, rollout_bounds
+from wavetank.invariants.kube.oracle.scheduling import is_scheduler, must_be_scheduled
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
-from wavetank.model.api.meta import controller_of, key_of
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -106,28 +112,110 @@ def a_rollout_keeps_enough_pods_ready(
             )
 
 
+def _exceeds_surge(plane: ControlPlane, owner: Deployment) -> bool:
+    """Return whether the Deployment's ReplicaSets ask for more pods than maxSurge allows."""
+    sets = owned_replica_sets(owner, plane.objects(ReplicaSet.kind))
+    return sum(rs.spec.replicas for rs in sets) > rollout_bounds(owner).most
+
+
+def _is_informed_scaling(before: ControlPlane, seen: ApiEvent, owner: Deployment) -> bool:
+    """Return whether the controller wrote a ReplicaSet of its own, from the stored specs."""
+    view = view_of_writer(before, seen) if seen.by == DEPLOYMENT_CONTROLLER else None
+    if view is None or seen.kind != ReplicaSet.kind:
+        return False
+    if seen.before is not None and controller_of(seen.before) != controller_of(seen.obj):
+        return False
+    cached, stored = (
+        [rs.spec for rs in owned_replica_sets(owner, sets)]
+        for sets in (view.list(ReplicaSet), before.objects(ReplicaSet.kind))
+    )
+    shown = view.get(Deployment, key_of(owner))
+    return cached == stored and shown is not None and shown.spec == owner.spec
+
+
+def _over_surge(plane: ControlPlane) -> Iterator[tuple[Deployment, list[Pod]]]:
+    """Yield each Deployment with pods of several revisions and too many in all, and those pods."""
+    count = len(plane.objects(Pod.kind))
+    for each in plane.objects(Deployment.kind):
+        if count > each.spec.replicas and count > (most := rollout_bounds(each).most):
+            pods = _selected_pods(plane, each)
+            if len(pods) > most and len(set(map(controller_of, pods))) > 1:
+                yield each, pods
+
+
+def _has_uncounted_pods(plane: ControlPlane, owner: Deployment, pods: list[Pod]) -> bool:
+    """Return whether a pod is terminating, foreign, or beyond its ReplicaSet's replicas."""
+    sets = owned_replica_sets(owner, plane.objects(ReplicaSet.kind))
+    live = [pod for pod in pods if not is_deleting(pod)]
+    counted = (min(rs.spec.replicas, sum(is_controlled_by(p, rs) for p in live)) for rs in sets)
+    return sum(counted) < len(pods)
+
+
+@trigger(
+    "kube",
+    sees=(ApiEvent,),
+    of=(Pod.kind, ReplicaSet.kind, Deployment.kind),
+    initially=lambda plane: [
+        each.metadata.uid for each in plane.objects(Deployment.kind) if _exceeds_surge(plane, each)
+    ],
+)
+def surge_is_not_counted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A Deployment exceeds its surge with pods that the sizes of its ReplicaSets do not count.
+
+    Or those sizes exceed it through a user's change, an adoption or a stale cache.
+    """
+    if seen.kind == Pod.kind:
+        return seen.verb == "created" and [
+            each.metadata.uid
+            for each, pods in _over_surge(after)
+            if _has_uncounted_pods(after, each, pods)
+        ]
+    if isinstance(seen.request, UpdateStatus):
+        return False
+    return [
+        each.metadata.uid
+        for each in after.objects(Deployment.kind)
+        if _exceeds_surge(after, each) and not _is_informed_scaling(before, seen, each)
+    ]
+
+
 @transition(
     "kube",
     source="kubernetes/kubernetes issue 99513; KEP-3973",
     sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(verbs=("created",)),
     anomaly="B9",
+    unless=surge_is_not_counted,
 )
 def pods_on_their_way_out_count_as_surge(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A rollout never has more pods than maxSurge allows, including terminating pods.
 
-    Kubernetes does not count terminating pods in a rolling update. Other hunts check
-    ``a_rollout_stays_within_its_surge`` instead.
+    Kubernetes does not count terminating pods in a rolling update.
     """
     for seen in observed:
-        for each in after.objects(Deployment.kind) if seen.verb == "created" else ():
-            pods, most = _selected_pods(after, each), rollout_bounds(each).most
-            if len(pods) > most and len(set(map(controller_of, pods))) > 1:
-                yield (
-                    f"{seen.sentence()}: Deployment {key_of(each)} now has {len(pods)} pods "
-                    f"including terminating ones, but replicas + maxSurge allows only {most}"
-                )
+        for each, pods in _over_surge(after) if seen.verb == "created" else ():
+            most = rollout_bounds(each).most
+            yield about(
+                each.metadata.uid,
+                f"{seen.sentence()}: Deployment {key_of(each)} now has {len(pods)} pods including "
+                f"terminating ones, but replicas + maxSurge allows only {most}",
+            )
+
+
+def _unplaced_keys(plane: ControlPlane) -> Iterator[str]:
+    for name in filter(is_scheduler, plane.processes):
+        memory = plane.processes[name].memory
+        yield from memory.failed
+        yield from (key for key, each in memory.assumed.items() if each.waits_for)
+
+
+@trigger("kube", sees=(ReconcileRan,), by=(SCHEDULER_PROCESS,), initially=_unplaced_keys)
+def no_node_was_available(before: ControlPlane, seen: ReconcileRan, after: ControlPlane) -> Fired:
+    """The scheduler fails to place a pod, or has to wait for a plugin before binding it."""
+    return _unplaced_keys(after)
 
 
 @eventually(
@@ -136,19 +224,22 @@ def pods_on_their_way_out_count_as_surge(
     within=rounds_to_converge,
     needs=runs_controllers(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, SCHEDULER_PROCESS),
     anomaly="B10",
+    unless=no_node_was_available,
 )
 def what_fits_can_be_rolled_out(plane: ControlPlane) -> Iterator[str]:
     """A Deployment whose pods fit on the nodes can roll out pods with the same requests.
 
-    Kubernetes does not promise that a surge pod can be scheduled. Other hunts check
-    ``rollout_completes`` instead.
+    Kubernetes does not promise that a surge pod can be scheduled.
     """
+    if all(pod.spec.node_name for pod in plane.objects(Pod.kind)):
+        return
     for each in plane.objects(Deployment.kind):
         pods = _selected_pods(plane, each)
-        waiting = [pod for pod in pods if not pod.spec.node_name]
+        waiting = [pod for pod in pods if must_be_scheduled(plane, pod)]
         if waiting and len(pods) > each.spec.replicas:
-            yield (
+            yield about(
+                key_of(waiting[0]),
                 f"the rollout of Deployment {key_of(each)} is stuck: surge pod "
                 f"{key_of(waiting[0])} cannot be scheduled, and no old pod may be deleted until "
-                "it is ready"
+                "it is ready",
             )

@@ -9,19 +9,22 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
+from wavetank.invariants.kube.oracle.pods import has_been_ready_for
 from wavetank.invariants.operations.workload_lifecycle import an_apply_takes_no_pod_away
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Get, Update
+from wavetank.model.apiserver.requests import Delete, Get, Patch, Update
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -127,18 +130,47 @@ def _selected_pods(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
     return [pod for pod in nearby if selector_matches(target.spec.selector, pod.metadata.labels)]
 
 
+@ghost(
+    "kube",
+    start=lambda plane: False,
+    sees=(Asked,),
+    by=(HPA_CONTROLLER,),
+    only=Only(requests=(Update,)),
+)
+def scaled_on_other_pods(
+    found: bool, before: ControlPlane, seen: Asked, after: ControlPlane
+) -> bool:
+    """Whether the last scaling counted other pods than the target's replicas, all of them ready.
+
+    So does one that applies an earlier recommendation, or follows a pod's first CPU sample.
+    """
+    request = _scale_request(seen)
+    if request is None:
+        return found
+    (scaler, target), now = request, seen.view.now
+    stored, current = before.object(target.kind, key_of(target)), scaler.status.current_replicas
+    pods = _selected_pods(target, seen.view.list(Pod, scaler.metadata.namespace))
+    earlier = getattr(seen.memory.get(scaler.metadata.uid), "recommended", ())
+    return (
+        stored is None
+        or not stored.spec.replicas == len(pods) == current
+        or any(is_deleting(pod) or not has_been_ready_for(pod, FIRST_SAMPLE, now) for pod in pods)
+        or any(count >= target.spec.replicas for count, _ in earlier)
+    )
+
+
 @history(
     "kube",
     source="kubernetes/kubernetes issues 72775 and 84142: pods of a rollout count",
     anomaly="L1",
+    unless=scaled_on_other_pods,
     sees=(Asked,),
     by=(HPA_CONTROLLER,),
 )
 def little_use_never_adds_pods(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """An autoscaler does not scale up while CPU utilization is below its target.
 
-    Kubernetes multiplies the usage ratio by the number of pods, including surge pods. Other hunts
-    check ``an_autoscaler_follows_its_metrics`` instead.
+    Kubernetes multiplies the usage ratio by the number of pods, including surge pods.
     """
     found = _scale_request(seen)
     if found is None:
@@ -328,14 +360,38 @@ def an_autoscaler_is_cautious(
     return evolve(looks, raised=looks.raised.set(uid, (wanted, now))) if is_new else looks
 
 
-@transition("kube", source="kubernetes/kubernetes issue 25238", sees=(ApiEvent,), anomaly="B12")
+SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
+USER_UPDATES = Only(verbs=("updated",), writers=(KUBECTL,))
+
+
+@ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=SCALABLE_KINDS, only=USER_UPDATES)
+def user_set_the_replicas(
+    found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> bool:
+    """Whether the last write by a user set spec.replicas, or was an apply that may drop it."""
+    request = seen.request
+    if isinstance(request, Update):
+        return bool(request.obj.spec.replicas == seen.obj.spec.replicas)
+    if isinstance(request, Patch):
+        return request.type == "apply" or "replicas" in str(request.body)
+    return not isinstance(request, Delete)
+
+
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issue 25238",
+    sees=(ApiEvent,),
+    of=SCALABLE_KINDS,
+    only=USER_UPDATES,
+    anomaly="B12",
+    unless=user_set_the_replicas,
+)
 def an_autoscaler_alone_decides_the_size(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """Reapplying an unchanged manifest does not reduce the replicas that an autoscaler has set.
 
-    Kubernetes does not promise this in any run: a manifest that sets spec.replicas overwrites it.
+    Kubernetes does not promise this: a manifest that sets spec.replicas overwrites it.
     ``wavetank check`` reports such manifests with ``an_apply_takes_no_pod_away``.
     """
-    for seen in observed:
-        yield from an_apply_takes_no_pod_away(before, action, after, (seen,))
+    yield from an_apply_takes_no_pod_away(before, action, after, observed)

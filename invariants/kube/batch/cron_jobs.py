@@ -23,6 +23,8 @@ from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.jobs import true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -427,11 +429,28 @@ def _scheduled_time(seen: ApiEvent) -> int | None:
     )
 
 
+@trigger("kube", sees=(ApiEvent,), of=(Job.kind,), only=Only(verbs=("created",)))
+def job_started_within_its_deadline(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A Job is created by a user, or before the starting deadline that the controller saw."""
+    due, owner = _scheduled_time(seen), controller_of(seen.obj)
+    if due is None or owner is None:
+        return False
+    view = view_of_writer(before, seen) if seen.by.startswith(CRON_JOB_CONTROLLER) else None
+    cron = view.get(CronJob, f"{seen.obj.metadata.namespace}/{owner.name}") if view else None
+    deadline = None if cron is None else cron.spec.starting_deadline_seconds
+    return (view is None or deadline is None or view.now - due <= deadline) and (seen.uid,)
+
+
 @transition(
     "kube",
     source="kubernetes/kubernetes issues 57853 and 63371",
     sees=(ApiEvent,),
+    of=(Job.kind,),
+    only=Only(verbs=("created",)),
     anomaly="T8",
+    unless=job_started_within_its_deadline,
 )
 def a_forbidden_run_is_left_out(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
@@ -439,17 +458,22 @@ def a_forbidden_run_is_left_out(
     """With concurrencyPolicy Forbid, a time at which the previous Job was still running is
     skipped.
 
-    Kubernetes does not promise this: it delays the run until its starting deadline. Other hunts
-    check ``a_cron_job_starts_each_job_when_it_is_due`` instead.
+    Kubernetes does not promise this: it delays the run until its starting deadline.
     """
     for seen in observed:
         due = _scheduled_time(seen)
+        cron = next(
+            (c for c in before.objects(CronJob.kind) if is_controlled_by(seen.obj, c)), None
+        )
+        if due is None or cron is None or cron.spec.concurrency_policy != "Forbid":
+            continue
         for job in before.objects(Job.kind):
-            if due is not None and (job.status.completion_time or 0) > due:
-                yield (
+            if is_controlled_by(job, cron) and (job.status.completion_time or 0) > due:
+                yield about(
+                    seen.uid,
                     f"{seen.sentence()}, {seen.at - due} s late; with concurrencyPolicy Forbid "
                     f"this run should be skipped, because Job {key_of(job)} was still running at "
-                    "the scheduled time"
+                    "the scheduled time",
                 )
 
 

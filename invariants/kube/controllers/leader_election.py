@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.state import has_leader_election, processes
 from wavetank.invariants.triggers import Fired, about, trigger
@@ -48,6 +49,13 @@ def _join_names(rivals: tuple[Candidacy, ...]) -> str:
     return " and ".join(each.name for each in rivals)
 
 
+def _overlap_has_a_cause(plane: ControlPlane, rivals: tuple[Candidacy, ...]) -> bool:
+    """Return whether one of these leaders had a slow response, or misses its renew deadline."""
+    if MISS_DEADLINE in plane.config.faults and any(e.again == e.until for e in rivals):
+        return True
+    return any(each.response_delay > MAX_SAFE_RESPONSE_DELAY for each in rivals)
+
+
 @always(
     "kube",
     source="client-go leaderelection: LeaseDuration, RenewDeadline",
@@ -63,24 +71,42 @@ def one_leader_while_answers_are_quick(plane: ControlPlane) -> Iterator[str]:
     if plane.config.controller_replicas == 1:
         return
     for rivals in _concurrent_leaders(plane):
-        if MISS_DEADLINE in plane.config.faults and any(e.again == e.until for e in rivals):
-            continue
-        if all(each.response_delay <= MAX_SAFE_RESPONSE_DELAY for each in rivals):
+        if not _overlap_has_a_cause(plane, rivals):
             yield (
                 f"{_join_names(rivals)} are both leader, although no Lease response took longer "
                 f"than {MAX_SAFE_RESPONSE_DELAY} s"
             )
 
 
-@always("kube", source="kubernetes/kubernetes issue 44887: no fencing", anomaly="K1")
-def one_leader_at_any_time(plane: ControlPlane) -> Iterator[str]:
-    """A component has at most one leader at any time.
+def _components_with_late_leaders(plane: ControlPlane) -> frozenset[str]:
+    overlaps = _concurrent_leaders(plane) if plane.config.controller_replicas > 1 else ()
+    return frozenset(each[0].component for each in overlaps if _overlap_has_a_cause(plane, each))
 
-    Outside a hunt for K1, ``one_leader_while_answers_are_quick`` checks this for the other runs.
-    """
-    for rivals in _concurrent_leaders(plane):
+
+@ghost("kube", start=_components_with_late_leaders, sees=(OfElection,))
+def a_leader_is_late(
+    components: frozenset[str], before: ControlPlane, seen: OfElection, after: ControlPlane
+) -> frozenset[str]:
+    """The components with a leader whose Lease response was slow, or that misses its deadline."""
+    now = _components_with_late_leaders(after)
+    return components if now == components else now
+
+
+@always(
+    "kube",
+    source="kubernetes/kubernetes issue 44887: no fencing",
+    when=processes,
+    anomaly="K1",
+    unless=a_leader_is_late,
+)
+def one_leader_at_any_time(plane: ControlPlane) -> Iterator[str]:
+    """A component has at most one leader at any time."""
+    for rivals in _concurrent_leaders(plane) if plane.config.controller_replicas > 1 else ():
         ends = ", ".join(f"{each.name} until t={each.until} s" for each in rivals)
-        yield f"{_join_names(rivals)} are both leader at t={plane.clock} s ({ends})"
+        yield about(
+            rivals[0].component,
+            f"{_join_names(rivals)} are both leader at t={plane.clock} s ({ends})",
+        )
 
 
 def _lease_change(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:

@@ -15,12 +15,18 @@ from collections.abc import Iterator
 from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.controllers.wakeups import (
+    Excuses,
+    is_history_cleanup,
+    keys_with_unhandled_events,
+)
 from wavetank.invariants.kube.oracle.daemon_sets import may_have_missed_node_update
+from wavetank.invariants.kube.oracle.endpoints import managing_service
 from wavetank.invariants.kube.oracle.idleness import is_idle
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.set_syncs import unseen_revisions
 from wavetank.invariants.own.trial_restart import run_trial_restart
-from wavetank.model.api.meta import controller_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -55,25 +61,32 @@ LEVEL_TRIGGERED = (
 """The controllers that events trigger. The others sync periodically anyway."""
 
 
-def _is_missed_upstream(plane: ControlPlane, name: str, first: ApiEvent) -> bool:
+def _is_missed_upstream(
+    plane: ControlPlane, name: str, first: ApiEvent, unhandled: frozenset[str] | None
+) -> bool:
     """Return whether the real controller also omits this write until its next sync.
 
     The disruption controller reads the scale of workloads but does not watch them. The StatefulSet
     controller is not triggered by claims (anomaly C10) or by orphaned ControllerRevisions.
+
+    ``unhandled`` holds the keys with an event that has no handler, or is None if they are unknown.
     """
     if name == "disruption-controller":
         return not isinstance(first.obj.spec.min_available, int)
     if name == "daemonset-controller":
         return any(may_have_missed_node_update(plane, each) for each in plane.objects("DaemonSet"))
-    if name == "cronjob-controller":  # it does not retry the deletion of an old Job
-        return first.kind == "Job" and first.verb != "created"
+    if name == "cronjob-controller":
+        return is_history_cleanup(first)
     if name == "endpointslice-controller":  # deleting or relabelling a node triggers no sync
-        return name in plane.informers.get("Node", ())
+        return unhandled is None or managing_service(first.obj) in unhandled
     if name != "statefulset-controller":
         return False
     if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:
         return True
-    has_claims = any(each.spec.volume_claim_templates for each in plane.objects("StatefulSet"))
+    has_claims = any(
+        each.spec.volume_claim_templates and (unhandled is None or key_of(each) in unhandled)
+        for each in plane.objects("StatefulSet")
+    )
     return has_claims and (first.kind == "PersistentVolumeClaim" or first.verb == "created")
 
 
@@ -81,7 +94,7 @@ def _is_missed_upstream(plane: ControlPlane, name: str, first: ApiEvent) -> bool
     "kube",
     source="Sieve, OSDI 2022, section 4.3",
     when=attrgetter("clock"),
-    ghosts=(unwoken, unseen_revisions),
+    ghosts=(unwoken, unseen_revisions, keys_with_unhandled_events),
 )
 def a_restart_finds_nothing_undone(
     before: ControlPlane,
@@ -89,6 +102,7 @@ def a_restart_finds_nothing_undone(
     after: ControlPlane,
     asleep: MissedKeys,
     unseen: frozenset[str],
+    excuses: Excuses | None = None,
 ) -> Iterator[str]:
     """An idle controller would make no write if it restarted.
 
@@ -111,7 +125,8 @@ def a_restart_finds_nothing_undone(
         ):
             changes = run_trial_restart(each, before, turns=1).changes
             for seen in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():
-                if _is_missed_upstream(before, each.name, seen):
+                unhandled = None if excuses is None else excuses.get(each.name)
+                if _is_missed_upstream(before, each.name, seen, unhandled):
                     continue
                 if each.name == "statefulset-controller" and unseen:
                     owner = controller_of(seen.obj)

@@ -18,9 +18,11 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.endpoints import backend_pods
 from wavetank.invariants.kube.oracle.idleness import has_current_caches
+from wavetank.invariants.kube.oracle.jobs import terminal_condition
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
-from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX, ZONE_LABEL
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.own.trial_sync import (
@@ -30,7 +32,8 @@ from wavetank.invariants.own.trial_sync import (
     keys_on_add,
 )
 from wavetank.invariants.topics import Only
-from wavetank.model.api.meta import controller_of
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.client.process import Process
@@ -199,9 +202,39 @@ def keys_with_unhandled_events(
             return excuses
         excuses = excuses.set(name, frozenset())
     for event in seen.events if role in _WITHOUT_SOME_HANDLERS else ():
-        if _is_unhandled_upstream(after, name, event):
+        if not _is_unhandled_upstream(after, name, event):
+            continue
+        keys = _affected_keys(after, name, event)
+        if keys is None:
             return _excuse_all(excuses, after, name)
+        if not keys <= excuses[name]:
+            excuses = excuses.set(name, excuses[name] | keys)
     return excuses
+
+
+def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) -> set[str] | None:
+    """Return the keys whose sync an unhandled event can change, or None for all."""
+
+    def cached(kind: str) -> list[Any]:
+        return [each.obj for each in plane.informers[kind][name].objects.values()]
+
+    role, meta = _role(name), event.obj.metadata
+    if (role, event.kind) == ("statefulset-controller", "PersistentVolumeClaim"):
+        prefix = key_of(event.obj).rpartition("-")[0]
+        return {
+            key_of(each)
+            for each in cached("StatefulSet")
+            for claim in each.spec.volume_claim_templates
+            if prefix
+            == f"{each.metadata.namespace}/{claim['metadata']['name']}-{each.metadata.name}"
+        }
+    if (role, event.kind) == ("endpointslice-controller", "Node"):
+        zone = meta.labels.get(ZONE_LABEL)
+        if event.type == "MODIFIED" and event.old.metadata.labels.get(ZONE_LABEL) == zone:
+            return set()
+        pods = [each for each in cached("Pod") if each.spec.node_name == meta.name]
+        return {key_of(each) for each in cached("Service") if backend_pods(each, pods)}
+    return None
 
 
 def _excuse_all(excuses: Excuses, plane: ControlPlane, name: ProcessName) -> Excuses:
@@ -251,10 +284,16 @@ def _is_waiting(role: str, process: Process, view: View, key: Any) -> bool:
     return False
 
 
+def is_history_cleanup(write: ApiEvent) -> bool:
+    """Return whether the write deletes a finished Job. ``removeOldestJobs`` does not retry that."""
+    is_deletion = write.kind == "Job" and isinstance(write.request, Delete)
+    return is_deletion and terminal_condition(write.obj.status) is not None
+
+
 def _may_be_late(role: str, write: ApiEvent, has_timer: bool) -> bool:
     """Return whether the real controller also leaves this write to a later sync."""
-    if role == "cronjob-controller":  # it does not retry the deletion of an old Job
-        return write.kind == "Job" and write.verb != "created"
+    if role == "cronjob-controller":
+        return is_history_cleanup(write)
     if role == "daemonset-controller":  # it requeues after the whole backoff, not the remainder
         return has_timer and write.kind == "Pod" and write.obj.status.phase == "Failed"
     return False

@@ -36,13 +36,14 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
 from wavetank.invariants.kube.oracle.state import is_not_a_success, machines
 from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.apiserver.requests import Delete, Get
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import ApiEvent, Corrupted
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.world import Action
 
@@ -380,17 +381,26 @@ def mounted_configuration_is_refreshed_every_minute(
             )
 
 
+@trigger("kube", sees=(ApiEvent, Corrupted), of=("ConfigMap", "Secret"))
+def configuration_was_written(
+    before: ControlPlane, seen: ApiEvent | Corrupted, after: ControlPlane
+) -> Fired:
+    """A ConfigMap or Secret is created, changed or deleted during the run."""
+    return (f"{seen.kind} {seen.key}",)
+
+
 @always(
     "kube",
     source="Kubernetes documentation: ConfigMaps, volumes",
     when=machines,
     anomaly="H14",
+    unless=configuration_was_written,
 )
 def replicas_have_one_configuration(plane: ControlPlane) -> Iterator[str]:
     """All pods of one controller see the same version of each mounted ConfigMap and Secret.
 
     Kubernetes does not promise this for any update: each kubelet refreshes its volumes on its own
-    schedule. Other hunts check ``mounted_configuration_is_followed`` instead.
+    schedule.
     """
     seen: dict[tuple[str, str], tuple[int, str]] = {}
     for node, sandbox, pod in _pods_with_mounts(plane):
@@ -399,8 +409,9 @@ def replicas_have_one_configuration(plane: ControlPlane) -> Iterator[str]:
             uid = "" if owner is None else owner.uid
             first = seen.setdefault((uid, name), (version, f"{sandbox.key} on node {node}"))
             if first[0] != version:
-                yield (
+                yield about(
+                    name,
                     f"replicas see different versions of {name}: pod {sandbox.key} on node {node} "
                     f"has resourceVersion {version}, but pod {first[1]} has resourceVersion "
-                    f"{first[0]}"
+                    f"{first[0]}",
                 )

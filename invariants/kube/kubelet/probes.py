@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of
 from wavetank.invariants.kube.oracle.probes import hook_duration, simulate_probes
 from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
@@ -244,13 +245,66 @@ def _has_readiness_probe(pod: Pod, name: str) -> bool:
     )
 
 
-@always("kube", source="kubernetes/website issue 39911", when=machines, anomaly="H12")
+def _failed_containers(sandbox: Sandbox) -> list[ContainerRun]:
+    """Return the main containers that have exited with an error, unless the pod is stopping."""
+    if sandbox.state != "running" or sandbox.stops_since is not None:
+        return []
+    return [run for run in sandbox.containers if run.exit_code and run.stage == "main"]
+
+
+def _pods_that_failed_by_themselves(
+    before: ControlPlane | None, after: ControlPlane
+) -> Iterator[str]:
+    for node, machine in after.machines.items():
+        if before is not None and before.machines.get(node) is machine:
+            continue
+        for uid, sandbox in machine.pods.items():
+            failed = _failed_containers(sandbox)
+            if failed and (
+                before is None
+                or any(run.behaviour for run in failed)
+                or not _is_kubelet_step(before, after, node)
+            ):
+                yield uid
+
+
+def _is_kubelet_step(before: ControlPlane, after: ControlPlane, node: str) -> bool:
+    name = ProcessName(f"{KUBELET_PREFIX}{node}")
+    was, now = before.processes.get(name), after.processes[name]
+    if was is None or not (was.up and now.up):
+        return False
+    return was.running is not now.running or len(now.queue) < len(was.queue)
+
+
+@trigger("kube", when=machines, initially=lambda p: _pods_that_failed_by_themselves(None, p))
+def pod_failed_by_itself(before: ControlPlane, seen: None, after: ControlPlane) -> Fired:
+    """A container crashes, is overloaded, follows its script or loses its node."""
+    return _pods_that_failed_by_themselves(before, after)
+
+
+@always(
+    "kube",
+    source="kubernetes/website issue 39911",
+    when=machines,
+    anomaly="H12",
+    unless=pod_failed_by_itself,
+)
 def one_failure_leaves_the_others_serving(plane: ControlPlane) -> Iterator[str]:
-    """When one of several pods fails, at least one pod stays ready.
+    """When containers of several pods fail, at least one pod stays ready.
 
     Kubernetes does not promise this: a kubelet acts on each pod's probes without regard to the
-    other pods. Other hunts check ``probes_kill_only_at_their_threshold`` instead.
+    other pods.
     """
-    pods = [each for machine in plane.machines.values() for each in machine.pods.values()]
-    if len(pods) > 1 and not any(each.ready for each in pods):
-        yield f"none of the {len(pods)} pods is ready; expected at least one to keep serving"
+    pods = []
+    for machine in plane.machines.values():
+        for sandbox in machine.pods.values():
+            if sandbox.ready:
+                return
+            pods.append(sandbox)
+    failed = list(filter(_failed_containers, pods))
+    for sandbox in failed if len(failed) > 1 else ():
+        yield about(
+            sandbox.uid,
+            f"a container of pod {sandbox.key} has failed, and none of the {len(pods)} pods is "
+            "ready; expected at least one to keep serving",
+        )

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
 from wavetank.invariants.kube.oracle.node_taints import (
@@ -18,8 +19,10 @@ from wavetank.invariants.kube.oracle.node_taints import (
     no_schedule_taints_for,
 )
 from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_ready
+from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
 from wavetank.invariants.kube.oracle.state import stored_keys
 from wavetank.invariants.selection import tolerates_taint
+from wavetank.invariants.topics import Only
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -362,11 +365,37 @@ def silent_nodes_are_emptied_in_time(
     return books.set(name, evolve(health, due=FrozenMap())) if health.due else books
 
 
+NODE_WRITES = Only(verbs=("updated",), writers=(NODE_LIFECYCLE_CONTROLLER,))
+
+
+def _starts_evicting(seen: ApiEvent) -> bool:
+    """Return whether the write gives a node its first not-ready or unreachable NoExecute taint."""
+    had, has = (
+        any(t.effect == "NoExecute" and t.key.startswith("node.kubernetes.io/") for t in taints)
+        for taints in (seen.before.spec.taints, seen.obj.spec.taints)
+    )
+    return has and not had
+
+
+@ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=(Node.kind,), only=NODE_WRITES)
+def some_node_seemed_ready(
+    found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> bool:
+    """Whether the controller's cache had a Ready node, in any zone, when it last began evicting."""
+    if not _starts_evicting(seen):
+        return found
+    view = view_of_writer(before, seen)
+    return view is None or any(node.status.ready == "True" for node in view.list(Node))
+
+
 @transition(
     "kube",
     source="kubernetes/kubernetes issues 70501 and 110114",
     sees=(ApiEvent,),
+    of=(Node.kind,),
+    only=NODE_WRITES,
     anomaly="H6",
+    unless=some_node_seemed_ready,
 )
 def a_silent_zone_is_left_alone(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
@@ -374,11 +403,10 @@ def a_silent_zone_is_left_alone(
     """No node gets a NoExecute taint while its whole zone is unreachable, as in a network
     partition.
 
-    Kubernetes stops evictions only if every zone is unreachable. Other hunts check
-    ``silent_nodes_are_emptied_in_time`` instead.
+    Kubernetes stops evictions only if every zone is unreachable.
     """
     for seen in observed:
-        if seen.kind == Node.kind and any(t.effect == "NoExecute" for t in seen.obj.spec.taints):
+        if seen.kind == Node.kind and _starts_evicting(seen):
             zone = seen.obj.metadata.labels.get(ZONE_LABEL)
             nodes = (
                 n for n in after.objects(Node.kind) if n.metadata.labels.get(ZONE_LABEL) == zone

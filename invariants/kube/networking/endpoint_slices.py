@@ -8,19 +8,28 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Generator, Iterable, Iterator, Sequence
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.endpoint_lag import slices_may_lag
 from wavetank.invariants.kube.oracle.endpoints import (
     EndpointConditions,
     backend_pods,
     endpoint_conditions,
     is_managed_for,
     managed_services,
+    managing_service,
+    selects_pods,
 )
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, SERVER_ERROR
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.invariants.kube.oracle.state import runs_controllers, stored, was_fault_injected
+from wavetank.invariants.kube.oracle.state import (
+    machines,
+    runs_controllers,
+    stored,
+    was_fault_injected,
+)
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -221,30 +230,64 @@ def _describe_duplicates(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
                     )
 
 
-@always(
-    "kube",
-    source="kubernetes/kubernetes issue 47597; KEP-1669",
-    anomaly="J6",
-)
-def no_request_goes_to_a_pod_that_has_stopped(plane: ControlPlane) -> Iterator[str]:
-    """A terminating pod is no longer a ready endpoint by the time its containers have stopped.
-
-    Kubernetes does not promise this for any deletion: the kubelet does not wait for the
-    EndpointSlice controller. Other hunts check ``endpoints_converge`` instead.
-    """
+def _stopped_endpoints(plane: ControlPlane) -> Iterator[tuple[EndpointSlice, Endpoint, Uid, str]]:
+    """Yield (slice, endpoint, pod UID, node) for each ready endpoint whose pod has stopped."""
     stopped = {
         sandbox.uid: node
         for node, machine in plane.machines.items()
         for sandbox in machine.pods.values()
         if sandbox.state == "stopped"
     }
-    if not stopped:
-        return
-    for each in plane.objects(EndpointSlice.kind):
+    for each in plane.objects(EndpointSlice.kind) if stopped else ():
         for endpoint in each.endpoints:
             uid = Uid("") if endpoint.target_ref is None else endpoint.target_ref.uid
             if endpoint.ready and uid in stopped:
-                yield (
-                    f"EndpointSlice {each.metadata.name} still lists pod {endpoint.pod} as ready, "
-                    f"although its containers have stopped on node {stopped[uid]}"
-                )
+                yield each, endpoint, uid, stopped[uid]
+
+
+def _stopped_before_removal(plane: ControlPlane) -> frozenset[Uid]:
+    found = set()
+    for each, _, uid, _ in _stopped_endpoints(plane):
+        service = plane.object(Service.kind, managing_service(each) or "")
+        if (
+            service is None
+            or is_deleting(service)
+            or not (selects_pods(service) and is_controlled_by(each, service))
+            or not is_managed_for(each, service)
+            or slices_may_lag(plane)
+            or any(
+                pod.metadata.uid == uid and endpoint_conditions(service, pod)[0]
+                for pod in backend_pods(service, plane.objects(Pod.kind))
+            )
+        ):
+            found.add(uid)
+    return frozenset(found)
+
+
+@ghost("kube", start=_stopped_before_removal, when=machines)
+def stop_is_not_propagated_yet(
+    uids: frozenset[Uid], before: ControlPlane, seen: None, after: ControlPlane
+) -> frozenset[Uid]:
+    """The stopped pods whose status or EndpointSlice controller lags, or whose slice has none."""
+    now = _stopped_before_removal(after)
+    return uids if now == uids else now
+
+
+@always(
+    "kube",
+    source="kubernetes/kubernetes issue 47597; KEP-1669",
+    when=machines,
+    anomaly="J6",
+    unless=stop_is_not_propagated_yet,
+)
+def no_request_goes_to_a_pod_that_has_stopped(plane: ControlPlane) -> Iterator[str]:
+    """A terminating pod is no longer a ready endpoint by the time its containers have stopped.
+
+    Kubernetes does not promise this: the kubelet does not wait for the EndpointSlice controller.
+    """
+    for each, endpoint, uid, node in _stopped_endpoints(plane):
+        yield about(
+            uid,
+            f"EndpointSlice {each.metadata.name} still lists pod {endpoint.pod} as ready, "
+            f"although its containers have stopped on node {node}",
+        )

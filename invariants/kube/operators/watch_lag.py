@@ -15,6 +15,7 @@ from wavetank.invariants.kube.operators.database import (
     DATABASE_OPERATOR,
     has_operator,
 )
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS
@@ -42,18 +43,52 @@ def sent_to_the_operator(
     """The member counts that the API server has sent on the operator's watch, processed or not."""
     cache = after.cache_for(DATABASE_OPERATOR) if has_operator(after) else None
     if cache is None or not after.is_watching(DATABASE_OPERATOR, DATABASE_KIND):
-        return FrozenMap()
+        return NOTHING_SENT
     sent = {}
     for each in cache.objects.get(DATABASE_KIND, NO_OBJECTS).values():
         uid, members = each.obj.metadata.uid, each.obj.spec["members"]
         if not is_deleting(each.obj):
             is_known = uid in wanted and wanted[uid][0] == members
             sent[uid] = wanted[uid] if is_known else (members, after.clock)
-    return FrozenMap(sent)
+    return wanted if sent == dict(wanted.items()) else FrozenMap(sent)
+
+
+@ghost(
+    "kube",
+    start=lambda plane: False,
+    sees=(Asked,),
+    by=(DATABASE_OPERATOR,),
+    only=Only(requests=(Delete,)),
+)
+def operator_deletes_from_a_stale_cache(
+    is_stale: bool, before: ControlPlane, seen: Asked, after: ControlPlane
+) -> bool:
+    """Whether the operator's last deletion was based on an outdated Database or dependent."""
+    request, cache = seen.request, after.cache_for(seen.process)
+    if not isinstance(request, Delete) or cache is None:
+        return True
+    sent = cache.objects.get(DATABASE_KIND, NO_OBJECTS).get(str(seen.key))
+    cached, stored = (
+        seen.view.get(request.kind, request.key),
+        before.object(request.kind, request.key),
+    )
+    return (
+        sent is None
+        or sent.obj != seen.view.get(DATABASE_KIND, str(seen.key))
+        or stored is None
+        or getattr(cached, "metadata", None) != stored.metadata
+    )
 
 
 @transition(
-    "kube", source=WATCH_LAG_ISSUE, anomaly="A16", sees=(Asked,), ghosts=(sent_to_the_operator,)
+    "kube",
+    source=WATCH_LAG_ISSUE,
+    sees=(Asked,),
+    by=(DATABASE_OPERATOR,),
+    only=Only(requests=(Delete,)),
+    ghosts=(sent_to_the_operator,),
+    anomaly="A16",
+    unless=operator_deletes_from_a_stale_cache,
 )
 def an_operator_deletes_nothing_long_wanted(
     before: ControlPlane,
@@ -65,9 +100,7 @@ def an_operator_deletes_nothing_long_wanted(
     """The operator deletes no pod or claim of a member that was sent as desired a minute ago or
     more.
 
-    Kubernetes does not promise this in any run with such a lag, because an informer's delay has no
-    bound. Other hunts check ``informers_catch_up`` and
-    ``an_operator_deletes_for_the_owner_it_knows`` instead.
+    Kubernetes does not promise this, because an informer's delay has no bound.
     """
     for seen in observed:
         request = seen.request

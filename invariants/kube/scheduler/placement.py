@@ -37,6 +37,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
 )
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.kube.oracle.state import is_not_a_success, runs_controllers
+from wavetank.invariants.kube.oracle.stale_snapshots import bound_from_a_stale_snapshot
 from wavetank.invariants.kube.oracle.volumes import (
     CLAIM,
     claim_keys,
@@ -47,6 +48,7 @@ from wavetank.invariants.kube.oracle.volumes import (
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import about
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node, NodeSpec
@@ -328,7 +330,10 @@ def _check_bindings(plane: ControlPlane, observed: tuple[Bound, ...], reason: st
         if pod is None or (reason == ANTI_AFFINITY_CONFLICT and pod.spec.affinity is None):
             continue
         if find_conflict(plane, pod, seen.node) == reason:
-            yield f"{seen.sentence()}, although the node should have been filtered out: {reason}"
+            yield about(
+                seen.uid,
+                f"{seen.sentence()}, although the node should have been filtered out: {reason}",
+            )
 
 
 @transition(
@@ -362,36 +367,44 @@ def one_scheduler_keeps_pods_apart(
         yield from _check_bindings(after, observed, ANTI_AFFINITY_CONFLICT)
 
 
-@transition("kube", source="kubernetes/kubernetes issue 65257", sees=(Bound,), anomaly="G1")
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issue 65257",
+    sees=(Bound,),
+    anomaly="G1",
+    unless=bound_from_a_stale_snapshot,
+)
 def whoever_leads_keeps_pods_apart(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
 ) -> Iterator[str]:
-    """Required anti-affinity holds even when a deposed scheduler binds alongside the new leader.
-
-    Outside a hunt for G1, ``one_scheduler_keeps_pods_apart`` checks this for a single scheduler,
-    and ``the_scheduler_binds_where_the_pod_fits`` for each leader's own snapshot.
-    """
+    """Required anti-affinity holds even when a deposed scheduler binds alongside the new leader."""
+    if after.config.controller_replicas == 1:
+        return
     schedulers = [each for each in leaders(after) if each.component == "scheduler"]
     if len(schedulers) > 1:
         old, *_, new = sorted(schedulers, key=lambda each: each.record.lease_transitions)
-        late = tuple(each for each in observed if each.by == old.name)
-        for wrong in _check_bindings(after, late, ANTI_AFFINITY_CONFLICT):
-            yield wrong
-            yield (
-                f"{old.name} and {new.name} are both acting as leader, but {new.name} holds the "
-                "Lease"
-            )
+        for seen in (each for each in observed if each.by == old.name):
+            for wrong in _check_bindings(after, (seen,), ANTI_AFFINITY_CONFLICT):
+                yield wrong
+                yield about(
+                    seen.uid,
+                    f"{old.name} and {new.name} are both acting as leader, but {new.name} holds "
+                    "the Lease",
+                )
 
 
-@transition("kube", source="kubernetes/kubernetes issue 60469", sees=(Bound,), anomaly="G9")
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issue 60469",
+    sees=(Bound,),
+    anomaly="G9",
+    unless=bound_from_a_stale_snapshot,
+)
 def schedulers_do_not_give_room_twice(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
 ) -> Iterator[str]:
     """A pod is bound only to a node that has capacity for it, whichever scheduler bound the
     others.
-
-    Outside a hunt for G9, ``node_is_not_overcommitted`` checks this for a single scheduler, and
-    ``the_scheduler_binds_where_the_pod_fits`` for each scheduler's own snapshot.
     """
     yield from _check_bindings(after, observed, INSUFFICIENT_RESOURCES)
 

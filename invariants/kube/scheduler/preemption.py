@@ -6,21 +6,24 @@ scheduler's snapshot at that time. The cost of preempting on each node is comput
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Callable, Container, Generator, Hashable, Sequence
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, sometimes
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
-from wavetank.invariants.kube.oracle.filters import violates_pod_affinity
+from wavetank.invariants.kube.oracle.filters import PlacedPods, violates_pod_affinity
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import (
     is_scheduler,
     scheduling_decision,
 )
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
-from wavetank.invariants.kube.oracle.state import processes
+from wavetank.invariants.kube.oracle.stale_snapshots import node_facts, placement_facts
+from wavetank.invariants.kube.oracle.state import processes, was_fault_injected
 from wavetank.invariants.kube.oracle.volumes import unbound_claims
 from wavetank.invariants.selection import selector_matches
-from wavetank.model.api.meta import controller_of, key_of
+from wavetank.invariants.triggers import about
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -29,6 +32,7 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
 from wavetank.model.client.process import Process
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -160,20 +164,43 @@ def preemption_cost(
 ) -> PreemptionCost | None:
     """Return the cost of preempting the ``chosen`` pods on a node, or None if there are none.
 
-    By default, as many pods as possible are reprieved: first those whose eviction would violate a
-    budget, and within each group by descending priority.
+    By default, these are the victims that ``choose_victims`` finds.
     """
-    placed, least = attempt.placed, attempt.pod.spec.priority
+
+    def fits(others: PlacedPods) -> bool:
+        return not chosen and attempt.find_conflict(name, others) is None
+
+    victims, violating = choose_victims(attempt.pod, name, attempt.placed, budgets, fits)
+    return cost_of_victims([e for e in victims if not chosen or key_of(e) in chosen], violating)
+
+
+def choose_victims(
+    pod: Pod,
+    name: str,
+    placed: PlacedPods,
+    budgets: Sequence[PodDisruptionBudget],
+    fits: Callable[[PlacedPods], bool],
+) -> tuple[list[Pod], set[str]]:
+    """Return the victims on a node, and the keys of the pods whose eviction violates a budget.
+
+    As many pods as possible are reprieved: first those that would violate a budget, and within each
+    group by descending priority. ``fits`` says whether the preemptor fits beside some pods.
+    """
+    least = pod.spec.priority
     candidates = [each for each, on in placed if on == name and each.spec.priority < least]
     stay = [(each, on) for each, on in placed if on != name or each.spec.priority >= least]
     candidates.sort(key=lambda each: (-each.spec.priority, _start_time(each)))
-    violating = _over_budget(candidates, budgets)
-    victims = [each for each in candidates if key_of(each) in (chosen or ())]
-    for each in () if chosen else sorted(candidates, key=lambda e: key_of(e) not in violating):
-        if attempt.find_conflict(name, [*stay, (each, name)]) is None:
+    violating, victims = _over_budget(candidates, budgets), []
+    for each in sorted(candidates, key=lambda e: key_of(e) not in violating):
+        if fits([*stay, (each, name)]):
             stay.append((each, name))
         else:
             victims.append(each)
+    return victims, violating
+
+
+def cost_of_victims(victims: Sequence[Pod], violating: Container[str]) -> PreemptionCost | None:
+    """Return the cost of preempting these pods, or None if there are none."""
     if not victims:
         return None
     highest = max(each.spec.priority for each in victims)
@@ -191,20 +218,22 @@ def _start_time(pod: Pod) -> int:
     return 2**62 if pod.status.start_time is None else pod.status.start_time
 
 
+def _counted_by(budget: PodDisruptionBudget, pods: Sequence[Pod]) -> list[Pod]:
+    """Return the pods whose preemption the scheduler counts against the budget."""
+    if budget.spec.selector in (None, LabelSelector()):
+        return []
+    awaited = budget.status.disrupted_pods
+    covered = pods_covered_by(budget, pods)
+    return [each for each in covered if each.metadata.labels and each.metadata.name not in awaited]
+
+
 def _over_budget(pods: Sequence[Pod], budgets: Sequence[PodDisruptionBudget]) -> set[str]:
     """Return the keys of the pods that would violate a budget if all were evicted in this order."""
-    over: set[str] = set()
-    for budget in budgets:
-        if budget.spec.selector in (None, LabelSelector()):
-            continue
-        awaited = budget.status.disrupted_pods
-        counted = [
-            each
-            for each in pods_covered_by(budget, pods)
-            if each.metadata.labels and each.metadata.name not in awaited
-        ]
-        over |= {key_of(each) for each in counted[budget.status.disruptions_allowed :]}
-    return over
+    return {
+        key_of(each)
+        for budget in budgets
+        for each in _counted_by(budget, pods)[budget.status.disruptions_allowed :]
+    }
 
 
 @frozen
@@ -335,18 +364,30 @@ def a_cascade_goes_down(so_far: Cascade, seen: MakesRoom) -> Generator[str, None
     return so_far
 
 
+@ghost("kube", start=lambda plane: False, sees=(MakesRoom,))
+def a_lower_priority_pod_is_placed(
+    found: bool, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+) -> bool:
+    """Whether the last preemptor outranked a pod on its node, so that it could preempt."""
+    pod = seen.view.get(Pod, seen.pod)
+    return pod is not None and any(
+        node == seen.node and each.spec.priority < pod.spec.priority
+        for each, node in Attempt(seen.view, seen.memory, pod).placed
+    )
+
+
 @history(
     "kube",
     source="kubernetes/community pull request 1228: cascades",
     start=Cascade(),
     sees=(MakesRoom,),
     anomaly="F11",
+    unless=a_lower_priority_pod_is_placed,
 )
 def one_arrival_drives_out_once(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
     """The replacement of a preemption victim does not preempt other pods.
 
-    Kubernetes does not promise this: a replacement preempts like any other pod. Other hunts check
-    ``a_cascade_goes_down`` instead.
+    Kubernetes does not promise this: a replacement preempts like any other pod.
     """
     so_far, depth = _record_preemption(so_far, seen)
     if depth > 1:
@@ -357,17 +398,41 @@ def one_arrival_drives_out_once(so_far: Cascade, seen: MakesRoom) -> Generator[s
     return so_far
 
 
+@ghost("kube", start=lambda plane: False, sees=(MakesRoom,))
+def budgets_cannot_be_kept(
+    found: bool, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+) -> bool:
+    """Whether the last preemption had no node on which it would surely violate no budget.
+
+    It also holds if the scheduler does not count a victim against a budget that covers it.
+    """
+    view = seen.view
+    pod = view.get(Pod, seen.pod)
+    budgets = view.list(PodDisruptionBudget) if PodDisruptionBudget.kind in view.kinds else ()
+    if pod is None or not budgets:
+        return False
+    victims = [each for key in seen.victims if (each := view.get(Pod, key)) is not None]
+    if any(_counted_by(each, victims) != list(pods_covered_by(each, victims)) for each in budgets):
+        return True
+    attempt = Attempt(view, seen.memory, pod)
+    if not all(map(attempt.is_certain, attempt.nodes)):
+        return True
+    helpful = (name for name in attempt.nodes if can_preemption_help(attempt, name))
+    costs = (preemption_cost(attempt, name, budgets) for name in helpful)
+    return not any(cost is not None and cost[0] == 0 for cost in costs)
+
+
 @history(
     "kube",
     source="kubernetes/kubernetes issue 91492",
     sees=(MakesRoom,),
     anomaly="F7",
+    unless=budgets_cannot_be_kept,
 )
 def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
     """Preemption evicts no more pods than their PodDisruptionBudgets allow.
 
-    Kubernetes only prefers victims whose eviction violates no budget. Other hunts check
-    ``room_is_made_where_it_costs_least`` instead.
+    Kubernetes only prefers victims whose eviction violates no budget.
     """
     if PodDisruptionBudget.kind not in seen.view.kinds:
         return
@@ -384,12 +449,71 @@ def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator
             )
 
 
+@frozen
+class Preemptors:
+    """What each preemptor's last decision ``relied_on``, and the keys of those ``overtaken``."""
+
+    relied_on: FrozenMap[str, Hashable] = FrozenMap()
+    overtaken: frozenset[str] = frozenset()
+
+    def __contains__(self, key: object) -> bool:
+        return key in self.overtaken
+
+
+def _preemption_premises(attempt: Attempt, node: str, victims: Sequence[str]) -> Hashable:
+    """Return what a preemption on this node relies on.
+
+    That omits the pods there that the preemptor's scheduler must keep from taking its room.
+    """
+    pod = attempt.pod
+    others = (
+        (each, on)
+        for each, on in (*attempt.placed, *attempt.nominated)
+        if not is_deleting(each) and key_of(each) not in victims
+        if on != node
+        or each.spec.priority >= pod.spec.priority
+        or each.spec.scheduler_name != pod.spec.scheduler_name
+        or not each.status.conditions  # not bound by a scheduler
+    )
+    nodes = attempt.nodes.values()
+    return (
+        (pod.metadata.uid, pod.metadata.labels, pod.spec),
+        placement_facts(others),
+        node_facts(nodes),
+        tuple(each.spec for each in nodes),
+    )
+
+
+@ghost("kube", start=lambda plane: Preemptors(), sees=(MakesRoom,))
+def a_preemption_was_overtaken(
+    known: Preemptors, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+) -> Preemptors:
+    """The preemptors whose room a nomination did not protect between two of their preemptions.
+
+    It does not protect against other schedulers, higher priorities, changes to nodes, or faults.
+    """
+    pod = seen.view.get(Pod, seen.pod)
+    if pod is None or seen.pod in known:
+        return known
+    attempt, last = Attempt(seen.view, seen.memory, pod), known.relied_on.get(seen.pod)
+    if last is not None and (
+        last != _preemption_premises(attempt, seen.node, ())
+        or not attempt.is_certain(seen.node)
+        or after.config.controller_replicas > 1
+        or was_fault_injected(after, "crash process", "refuse write", "lose answer")
+    ):
+        return Preemptors(known.relied_on.discard(seen.pod), known.overtaken | {seen.pod})
+    premises = _preemption_premises(attempt, seen.node, seen.victims)
+    return Preemptors(known.relied_on.set(seen.pod, premises), known.overtaken)
+
+
 @history(
     "kube",
     source="kubernetes/kubernetes issue 130429",
     start=FrozenMap(),
     sees=(MakesRoom,),
     anomaly="F9",
+    unless=a_preemption_was_overtaken,
 )
 def preempting_comes_to_an_end(
     victims: FrozenMap[str, frozenset[str]], seen: MakesRoom
@@ -397,13 +521,14 @@ def preempting_comes_to_an_end(
     """The scheduler does not keep preempting new victims for the same pod.
 
     Kubernetes reserves freed capacity only within one scheduler, and not against pods of higher
-    priority. Other hunts check ``room_that_is_made_is_kept`` instead.
+    priority.
     """
     so_far = victims.get(seen.pod, frozenset()) | set(seen.victims[:1])
     if len(so_far) >= LOOP_THRESHOLD:
-        yield (
+        yield about(
+            seen.pod,
             f"{seen.sentence()}: preemption loop for pod {seen.pod} (victims so far: "
-            f"{', '.join(sorted(so_far))})"
+            f"{', '.join(sorted(so_far))})",
         )
     return victims.set(seen.pod, so_far)
 

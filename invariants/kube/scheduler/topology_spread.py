@@ -2,33 +2,120 @@
 
 Sources: Kubernetes documentation (Pod Topology Spread Constraints), and the descheduler's README. A
 constraint is evaluated only once, when a pod is scheduled. Most invariants here are therefore false
-of Kubernetes, and are checked only in a hunt for their anomaly.
+of Kubernetes once anything but a binding has caused a skew.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.filters import MAX_SKEW_EXCEEDED
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
+from wavetank.invariants.kube.oracle.stale_snapshots import is_informed_binding
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.scheduler.placement import find_conflict
 from wavetank.invariants.kube.scheduler.preemption import LOOP_THRESHOLD
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, TopologySpreadConstraint
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Evict
 from wavetank.model.client.observed import Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+
+Spread = tuple[str, TopologySpreadConstraint]
+"""A spread constraint and the namespace whose pods it counts."""
+
+
+def _violated_spreads(plane: ControlPlane) -> dict[Spread, dict[str, int]]:
+    """Return the number of pods in each domain, for each constraint whose maxSkew is exceeded."""
+    pods, violated = plane.objects(Pod.kind), {}
+    spreads = ((p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints)
+    for namespace, spread in dict.fromkeys(spreads):
+        nodes = plane.objects(Node.kind)
+        domain = {n.metadata.name: n.metadata.labels.get(spread.topology_key) for n in nodes}
+        per_domain = Counter(
+            domain.get(pod.spec.node_name)
+            for pod in pods
+            if is_active(pod)
+            and pod.metadata.namespace == namespace
+            and selector_matches(spread.label_selector, pod.metadata.labels)
+        )
+        layout = {each: per_domain[each] for each in domain.values() if each is not None}
+        if layout and max(layout.values()) - min(layout.values()) > spread.max_skew:
+            violated[namespace, spread] = layout
+    return violated
+
+
+def _enforces(plane: ControlPlane, pod: Pod, spread: TopologySpreadConstraint) -> bool:
+    """Return whether the pod has this as a hard constraint over all nodes and all selected pods."""
+    spec = pod.spec
+    keys = {each.topology_key for each in spec.topology_spread_constraints}
+    return (
+        spread in spec.topology_spread_constraints
+        and spread.when_unsatisfiable == "DoNotSchedule"
+        and spread.label_selector != LabelSelector()
+        and not spread.match_label_keys
+        and spread.node_taints_policy != "Honor"
+        and not spec.node_selector
+        and not (spec.affinity and spec.affinity.node)
+        and all(keys <= set(node.metadata.labels) for node in plane.objects(Node.kind))
+    )
+
+
+def _leaves_counts_unchanged(seen: ApiEvent) -> bool:
+    was, now = seen.before, seen.obj
+    if seen.verb != "updated" or was.metadata.labels != now.metadata.labels:
+        return False
+    return seen.kind != Pod.kind or (
+        was.spec.node_name == now.spec.node_name and is_active(was) == is_active(now)
+    )
+
+
+@trigger(
+    "kube",
+    sees=(ApiEvent,),
+    of=(Pod.kind, Node.kind),
+    initially=lambda plane: bool(_violated_spreads(plane)),
+)
+def skew_arose_unchecked(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A maxSkew is exceeded through a change that the scheduler does not check against it.
+
+    That is any change to pods or nodes, except the binding of a pod that has the constraint as a
+    hard one, by a scheduler whose snapshot is current.
+    """
+    if _leaves_counts_unchanged(seen) or not (violated := _violated_spreads(after)):
+        return False
+    new = violated.keys() - _violated_spreads(before).keys()
+    return bool(new) and not (
+        is_informed_binding(before, seen)
+        and all(_enforces(before, seen.obj, spread) for _, spread in new)
+    )
+
+
+@ghost(
+    "kube",
+    start=lambda plane: any(p.spec.topology_spread_constraints for p in plane.objects(Pod.kind)),
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(verbs=("created",)),
+)
+def has_spread_pods(found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> bool:
+    """Whether any pod has had a spread constraint."""
+    return found or bool(seen.obj.spec.topology_spread_constraints)
 
 
 def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[str]:
@@ -47,14 +134,8 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
     wanted = sum(each.spec.replicas for each in plane.objects("Deployment"))
     if len(pods) != wanted or len(set(map(controller_of, pods))) > 1:
         return
-    for spread in dict.fromkeys(c for pod in pods for c in pod.spec.topology_spread_constraints):
-        domain = {n.metadata.name: n.metadata.labels.get(spread.topology_key) for n in nodes}
-        matching = (
-            pod for pod in pods if selector_matches(spread.label_selector, pod.metadata.labels)
-        )
-        per_domain = Counter(domain.get(pod.spec.node_name) for pod in matching)
-        layout = {each: per_domain[each] for each in domain.values() if each is not None}
-        if layout and max(layout.values()) - min(layout.values()) > spread.max_skew:
+    for (_, spread), layout in _violated_spreads(plane).items():
+        if any(spread in pod.spec.topology_spread_constraints for pod in pods):
             description = ", ".join(
                 f"{format_count(number, 'pod')} in {name}" for name, number in layout.items()
             )
@@ -67,30 +148,55 @@ def _find_lasting_skew(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[
     "kube",
     source="kubernetes/kubernetes issue 98215",
     when=stored,
+    ghosts=(has_spread_pods,),
     anomaly="G6",
+    unless=skew_arose_unchecked,
 )
-def pods_are_spread_after_a_rollout(plane: ControlPlane) -> Iterator[str]:
+def pods_are_spread_after_a_rollout(plane: ControlPlane, is_relevant: bool = True) -> Iterator[str]:
     """After a rollout has removed the old pods, the new pods satisfy their ``maxSkew``.
 
-    Kubernetes promises ``maxSkew`` only at the time of each binding. Other hunts check
-    ``the_scheduler_binds_where_the_pod_fits`` instead.
+    Kubernetes promises ``maxSkew`` only at the time of each binding.
     """
-    yield from _find_lasting_skew(plane, is_rolled_out=True)
+    if is_relevant:
+        yield from _find_lasting_skew(plane, is_rolled_out=True)
 
 
 @always(
     "kube",
     source="kubernetes/kubernetes issue 122909",
     when=stored,
+    ghosts=(has_spread_pods,),
     anomaly="G10",
+    unless=skew_arose_unchecked,
 )
-def pods_are_spread_after_evictions(plane: ControlPlane) -> Iterator[str]:
+def pods_are_spread_after_evictions(plane: ControlPlane, is_relevant: bool = True) -> Iterator[str]:
     """After evicted pods are replaced, all pods satisfy their ``maxSkew`` again.
 
-    Kubernetes promises ``maxSkew`` only at the time of each binding. Other hunts check
-    ``the_scheduler_binds_where_the_pod_fits`` instead.
+    Kubernetes promises ``maxSkew`` only at the time of each binding.
     """
-    yield from _find_lasting_skew(plane, is_rolled_out=False)
+    if is_relevant:
+        yield from _find_lasting_skew(plane, is_rolled_out=False)
+
+
+def _with_unsatisfiable_spread(pods: Iterable[Pod]) -> Iterator[str]:
+    for pod in pods:
+        spreads = pod.spec.topology_spread_constraints
+        hard = [each for each in spreads if each.when_unsatisfiable == "DoNotSchedule"]
+        if len(hard) > 1 or any(e.min_domains or e.node_taints_policy == "Honor" for e in hard):
+            yield pod.metadata.uid
+
+
+@trigger(
+    "kube",
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(verbs=("created",)),
+    initially=lambda plane: _with_unsatisfiable_spread(plane.objects(Pod.kind)),
+)
+def spread_may_be_unsatisfiable(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A pod has several hard spread constraints, or one with minDomains or that honours taints."""
+    pod = seen.obj
+    return bool(pod.spec.topology_spread_constraints) and _with_unsatisfiable_spread((pod,))
 
 
 @eventually(
@@ -99,19 +205,24 @@ def pods_are_spread_after_evictions(plane: ControlPlane) -> Iterator[str]:
     within=rounds_to_converge,
     needs=runs_controllers(SCHEDULER_PROCESS),
     anomaly="G7",
+    unless=spread_may_be_unsatisfiable,
 )
 def spreading_leaves_a_node(plane: ControlPlane) -> Iterator[str]:
     """No pod stays pending only because of its spread constraints while every node has capacity.
 
     This depends on the constraints alone, and Kubernetes does not promise that they can be met.
-    Other hunts check ``pods_are_bound_where_they_fit`` instead.
+    Nodes that lack the topology key are not candidates.
     """
-    names = [node.metadata.name for node in plane.objects(Node.kind)]
-    for pod in filter(needs_scheduling, plane.objects(Pod.kind)):
-        if {find_conflict(plane, pod, name) for name in names} == {MAX_SKEW_EXCEEDED}:
-            yield (
+    for pod in plane.objects(Pod.kind):
+        if not pod.spec.topology_spread_constraints or not needs_scheduling(pod):
+            continue
+        keys = {each.topology_key for each in pod.spec.topology_spread_constraints}
+        nodes = (n.metadata for n in plane.objects(Node.kind) if keys <= set(n.metadata.labels))
+        if {find_conflict(plane, pod, node.name) for node in nodes} == {MAX_SKEW_EXCEEDED}:
+            yield about(
+                pod.metadata.uid,
                 f"pod {key_of(pod)} is still Pending: every node violates one of its topology "
-                "spread constraints"
+                "spread constraints",
             )
 
 
@@ -180,6 +291,7 @@ def the_descheduler_evicts_from_the_fullest_domain(
     sees=(Asked,),
     by=("descheduler",),
     anomaly="G8",
+    unless=skew_arose_unchecked,
 )
 def descheduling_comes_to_an_end(
     evicted: FrozenMap[str, frozenset[str]], seen: Asked
@@ -188,7 +300,6 @@ def descheduling_comes_to_an_end(
     them.
 
     Nothing promises this: the descheduler has no influence on where a replacement is scheduled.
-    Other hunts check ``the_descheduler_evicts_from_the_fullest_domain`` instead.
     """
     pod = seen.view.get(Pod, getattr(seen.request, "key", ""))
     if pod is None:

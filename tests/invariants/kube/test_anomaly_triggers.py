@@ -8,10 +8,11 @@ from attrs import evolve
 from tests.invariants.kube.controllers.planted_faults import with_spec
 from wavetank.defects.bank import defect_named
 from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named
+from wavetank.extensions import invariant_named, invariants_for
 from wavetank.generation.clusters import Cluster
 from wavetank.invariants.checker import Checker
 from wavetank.model.worlds.kube import KUBE
+from wavetank.model.worlds.network import NETWORK
 from wavetank.runs.run import Run
 from wavetank.scenarios.player import Player
 from wavetank.traces.trace_file import read_trace
@@ -22,17 +23,6 @@ TRACES = Path(__file__).parents[3] / "traces"
 def start(anomaly, config, hunt):
     (name,) = defect_named(anomaly).breaks
     return Run(KUBE, config, Checker.of(KUBE, [invariant_named(KUBE, name, hunt)]))
-
-
-@pytest.mark.parametrize("anomaly", ["F2", "F4", "F5", "H8", "H11", "T4"])
-def test_an_anomaly_is_reported_only_in_its_own_hunt(anomaly):
-    trace = read_trace(min(TRACES.glob(f"kube-{anomaly}-*.json")))
-    for hunt in (anomaly, ""):
-        run = start(anomaly, trace.config, hunt)
-        run.follow(trace.actions)
-        if not run.findings:
-            run.settle()
-        assert bool(run.findings) == (hunt == anomaly)
 
 
 def budget_config(replicas):
@@ -93,3 +83,32 @@ def test_a_fault_without_the_trigger_is_reported(anomaly):
     assert not findings()
     with apply_edits([SourceEdit(f"wavetank.model.{module}", *edit)]):
         assert findings()
+
+
+@pytest.mark.parametrize("layer", [KUBE, NETWORK])
+def test_every_anomaly_has_a_trigger(layer):
+    declared = invariants_for(layer, None)
+    assert [each.name for each in declared if each.anomaly and each.unless is None] == []
+
+
+def anomaly_traces():
+    names = {each.name for each in invariants_for(NETWORK, None) if each.anomaly}
+    paths = (*TRACES.glob("kube-*.json"), *TRACES.glob("network-*.json"))
+    return sorted(
+        path
+        for path in paths
+        for _, defect, invariant, _ in [path.name.split("-")]
+        if invariant in names and invariant_named(NETWORK, invariant).anomaly == defect
+    )
+
+
+@pytest.mark.parametrize("path", anomaly_traces(), ids=lambda path: path.name.split("-")[1])
+def test_an_anomaly_is_reported_only_in_its_own_hunt(path):
+    model, anomaly, name, _ = path.name.split("-")
+    layer, trace = {"kube": KUBE, "network": NETWORK}[model], read_trace(path)
+    for hunt in (anomaly, ""):
+        run = Run(layer, trace.config, Checker.of(layer, [invariant_named(layer, name, hunt)]))
+        run.follow(trace.actions)
+        if not run.findings:
+            run.settle()
+        assert bool(run.findings) == (hunt == anomaly)
