@@ -76,10 +76,13 @@ class Builder:
 
     def with_new_conditions(self, scenarios: Iterable[Scenario]) -> Iterator[Scenario]:
         """Yield the scenarios that reach further conditions, minimized."""
+        self.unchecked.seen |= self.search.seen
         for scenario in scenarios:
+            known = frozenset(self.unchecked.seen)
             outcome = self.unchecked.play(scenario)
-            if outcome is not None and (new := outcome.features - self.search.seen):
-                yield self.minimize(evolve(outcome, new=new))
+            if outcome is not None and outcome.new:
+                yield self.minimize(outcome)
+                self.unchecked.seen = set(known | outcome.features)
 
     def explore(self, seconds: float) -> list[Outcome]:
         found, until = [], time.process_time() + seconds

@@ -26,6 +26,7 @@ from wavetank.generation.choices import (
 )
 from wavetank.generation.control_plane import add_control_plane
 from wavetank.generation.draft import Draft, Manifest, identity
+from wavetank.generation.literal_clusters import literal_draft
 from wavetank.generation.subjects import Subject, all_subjects
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Apply, DeleteObject
@@ -69,15 +70,28 @@ def build_cluster(recipe: Recipe, source: Source = simplest) -> Cluster:
     """Build a cluster from a recipe, taking the choices that it omits from ``source``.
 
     A recipe may instead name a ``variant``, or a ``template`` of ``kube_swarm.yaml`` and a
-    ``seed``.
+    ``seed``. It may also hold ``manifests`` (see ``literal_clusters.py``).
     """
     if "variant" in recipe:
         return Cluster(VARIANTS.get(str(recipe["variant"]), KubeConfig()), recipe)
     if "template" in recipe:
         random = Random(recipe.get("seed"))
         return Cluster(random_config(random, str(recipe["template"])), recipe)
+    if "manifests" in recipe:
+        return _literal_cluster(recipe)
     choices = Choices(recipe, source)
     return build_with(choices.choose("subject", all_subjects()), choices)
+
+
+def _literal_cluster(recipe: Recipe) -> Cluster:
+    draft = literal_draft(str(recipe["manifests"]))
+    versions: Counter[tuple[str, str, str]] = Counter()
+    edits = {}
+    for number, key in enumerate(map(identity, draft.later), 1):
+        versions[key] += 1
+        name = _name(key) + (f"#{versions[key]}" if versions[key] > 1 else "")
+        edits[number] = Edit((Apply(name),), (DeleteObject(_name(key)),))
+    return Cluster(draft.to_config(), recipe, edits=edits)
 
 
 def build_with(subject: Subject, choices: Choices) -> Cluster:

@@ -381,11 +381,13 @@ def _starts_evicting(seen: ApiEvent) -> bool:
 def some_node_seemed_ready(
     found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:
-    """Whether the controller's cache had a Ready node, in any zone, when it last began evicting."""
+    """Whether the controller's cache had another Ready node when it last began to evict."""
     if not _starts_evicting(seen):
         return found
     view = view_of_writer(before, seen)
-    return view is None or any(node.status.ready == "True" for node in view.list(Node))
+    return view is None or any(
+        n.status.ready == "True" and key_of(n) != seen.key for n in view.list(Node)
+    )
 
 
 @transition(

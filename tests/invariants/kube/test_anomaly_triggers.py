@@ -33,7 +33,42 @@ def budget_config(replicas):
 
 DRAIN_BOTH = "settle; hold replicaset-controller; drain n1; drain n2; wait 2"
 
+
+def spread_config():
+    """Two replicas with a hard constraint, and a small node in the second zone."""
+    config = defect_named("G6").config
+    *large, small = config.nodes
+    room = small.status.allocatable.set("cpu", 100)
+    small = evolve(small, status=evolve(small.status, allocatable=room))
+    return evolve(config, warm_up=0, nodes=(*large, small))
+
+
+def cron_config():
+    config = defect_named("T8").config
+    return evolve(config, objects=(with_spec(*config.objects, starting_deadline_seconds=15),))
+
+
 FAULTS = {
+    "G10": (
+        spread_config(),
+        "settle",
+        ("scheduler.spread", "limits", " - matches_itself", ""),
+    ),
+    "T8": (
+        cron_config(),
+        "hold finish_container; wait 11; release; finish_container; settle",
+        ("controllers.cron_job.controller", "_earliest", "deadline is None", "True"),
+    ),
+    "B13": (
+        evolve(defect_named("B13").config, scales=(4,)),
+        "settle; scale web 4; settle",
+        ("controllers.replica_set", "victims", "now)[:count]", "now)[-count:]"),
+    ),
+    "H6": (
+        evolve(defect_named("H6").config, nodes=defect_named("H6").config.nodes[:1]),
+        "settle; cut_node n1; wait 9",
+        ("controllers.zones", "is_full_disruption", "bool(found)", "len(found) > 1"),
+    ),
     "F2": (
         budget_config(4),
         DRAIN_BOTH,

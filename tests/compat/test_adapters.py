@@ -1,0 +1,75 @@
+"""Functions and attributes of release c07ea808 whose successors take or return something else."""
+
+from importlib import import_module
+
+import pytest
+
+from wavetank.generation.draft import manifest, to_object
+from wavetank.inventory.admission import Admission
+from wavetank.inventory.pod_index import PodIndex
+from wavetank.manifests.read import read_manifests_text
+from wavetank.model.cluster.config import example_node
+from wavetank.model.scheduler.config import SchedulerConfig
+
+NODE = example_node("n1", "zone-a")
+
+POLICIES = """
+apiVersion: v1
+kind: LimitRange
+metadata: {name: limits}
+spec: {limits: [{type: Container, defaultRequest: {cpu: 100m}}]}
+---
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: quota}
+spec: {hard: {pods: "1"}}
+"""
+
+
+def pod(name, cpu="1", **spec):
+    container = {"name": "c", "image": "c", "resources": {"requests": {"cpu": cpu}}}
+    return to_object(manifest("Pod", name, spec={"containers": [container], **spec}))
+
+
+def old(module, name):
+    with pytest.deprecated_call():
+        return getattr(import_module(f"wavetank.invariants.kube.{module}"), name)
+
+
+def test_price_takes_the_nodes_and_the_placed_pods():
+    price, nodes = old("preemption", "price"), {"n1": NODE}
+    placed = [(pod("low", priority=1), "n1"), (pod("mid", priority=5), "n1")]
+    assert price(pod("new", priority=9), NODE, nodes, placed, ())[:4] == (0, 1, 2**31 + 1, 1)
+    assert price(pod("new", "2", priority=3), NODE, nodes, placed, ()) is None
+
+
+def test_the_attach_limit_takes_a_lookup_function():
+    def mounting(claim, **spec):
+        volume = {"name": "v", "persistentVolumeClaim": {"claimName": claim}}
+        return pod(claim, volumes=[volume], **spec)
+
+    drivers = [{"name": "disk", "nodeID": "n1", "allocatable": {"count": 1}}]
+    objects = {
+        ("CSINode", "n1"): manifest("CSINode", "n1", spec={"drivers": drivers}),
+        ("StorageClass", "fast"): manifest("StorageClass", "fast", provisioner="disk"),
+    }
+    for name in "ab":
+        claim = manifest("PersistentVolumeClaim", name, spec={"storageClassName": "fast"})
+        objects["PersistentVolumeClaim", f"default/{name}"] = claim
+
+    def get(*key):
+        return to_object(objects[key]) if key in objects else None
+
+    over_limit = old("claims", "_over_limit")
+    assert over_limit(get, mounting("a"), NODE, [mounting("b", nodeName="n1")]) == "disk"
+    assert over_limit(get, mounting("a"), NODE, [mounting("b", nodeName="n2")]) == ""
+
+
+def test_limit_range_defaults_and_quota_excess_are_still_attributes():
+    admission = Admission(read_manifests_text([("policies.yaml", POLICIES)]))
+    with pytest.deprecated_call():
+        assert admission.defaults == {"default": [{"cpu": 100}]}
+    index = PodIndex(SchedulerConfig(), {}, {}, admission)
+    index.creator.quotas.charge([pod(name) for name in "abc"])
+    with pytest.deprecated_call():
+        assert [each[1:] for each in index.excess["default"]] == [("pods", 2)]
