@@ -256,12 +256,13 @@ def _pods_that_failed_by_themselves(
     before: ControlPlane | None, after: ControlPlane
 ) -> Iterator[str]:
     for node, machine in after.machines.items():
-        if before is not None and before.machines.get(node) is machine:
-            continue
-        for uid, sandbox in machine.pods.items():
-            failed = _failed_containers(sandbox)
+        old = None if before is None else before.machines.get(node)
+        for uid, sandbox in () if old is machine else machine.pods.items():
+            was = None if old is None else old.pods.get(uid)
+            failed = [] if was is sandbox else _failed_containers(sandbox)
             if failed and (
                 before is None
+                or was is None  # restored from its status after a reboot
                 or any(run.behaviour for run in failed)
                 or not _is_kubelet_step(before, after, node)
             ):
