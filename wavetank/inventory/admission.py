@@ -33,8 +33,8 @@ from wavetank.model.apiserver.admission import chain, config
 from wavetank.model.apiserver.admission.about import CREATE, About
 from wavetank.model.apiserver.admission.hooks import is_for
 from wavetank.model.apiserver.admission.lifecycle import is_terminating
-from wavetank.model.apiserver.admission.pod_security import PRIVILEGED, standard_of
 from wavetank.model.apiserver.admission.limits import amounts_in
+from wavetank.model.apiserver.admission.pod_security import PRIVILEGED, standard_of
 from wavetank.model.apiserver.admission.priority import class_of
 from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
 from wavetank.model.apiserver.requests import Response

@@ -36,8 +36,8 @@ from wavetank.invariants.kube.oracle.scheduling import (
     scheduling_decision,
 )
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
-from wavetank.invariants.kube.oracle.state import is_not_a_success, runs_controllers
 from wavetank.invariants.kube.oracle.stale_snapshots import bound_from_a_stale_snapshot
+from wavetank.invariants.kube.oracle.state import is_not_a_success, runs_controllers
 from wavetank.invariants.kube.oracle.volumes import (
     CLAIM,
     claim_keys,
