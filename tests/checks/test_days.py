@@ -236,8 +236,11 @@ def test_a_cluster_has_more_classes_than_the_manifests(tmp_path, named) -> None:
 
 
 def test_how_many_nodes_there_are_is_not_known_without_them(tmp_path) -> None:
-    """Three pods that keep apart, on three nodes that are made up: a fourth may well be there."""
-    day = day_of(tmp_path, SHOP.replace("resources", ONE_A_NODE) % (3, 1, "100m"))
+    """Three pods that keep apart, in three generated zones: a fourth may well be there."""
+    term = "{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: shop}}}"
+    apart = f"{{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{term}]}}}}"
+    text = SHOP.replace("containers:", f"affinity: {apart}\n      containers:")
+    day = day_of(tmp_path, text % (3, 1, "100m"))
     assert "a_workload_has_its_pods" in {outcome.invariant for outcome in day.outcomes}
     manifests = read_manifests([str(tmp_path / "shop.yaml")])
     assert not [

@@ -20,7 +20,7 @@ from wavetank.checks.rules.affinity_terms import UNSATISFIABLE
 from wavetank.checks.scheduling import HONOR_TAINTS, check_placement
 from wavetank.invariants.feasibility.deadline import WorkLimit
 from wavetank.invariants.feasibility.problem import spreads_of
-from wavetank.inventory.container_settings import image_name_of
+from wavetank.inventory.container_settings import is_database
 from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -37,12 +37,6 @@ EXPLAIN_MISSING_PODS = frozenset(
     {UNSATISFIABLE.id, "host-port-conflict", "missing-dependency", "quorum-never-forms"}
 )
 """The findings that give the cause if their workload's pods never become ready."""
-
-DATABASE_IMAGES = re.compile(
-    r"(redis|valkey|keydb|postgres(ql)?|timescaledb|postgis|mysql|mariadb|percona|mongo(db)?|etcd"
-    r"|couchdb|cassandra|clickhouse|influxdb\d?|neo4j|rabbitmq|zookeeper|mssql)(-(?!exporter).+)?"
-)
-"""Matches the images of programs whose replicas share no data unless they are configured to."""
 
 MAX_TRIALS, MAX_TRIAL_OBJECTS, TRIAL_SECONDS = 20, 500, 5.0
 """Fixes are tried this many times, in inputs up to this size, with this limit for the solver."""
@@ -100,9 +94,9 @@ class _Subjects:
 
 def _holds_state(manifests: Manifests, workload: Workload) -> bool:
     """Return whether a second pod would have data of its own, or wait for the first pod's."""
-    is_database = any(DATABASE_IMAGES.fullmatch(image_name_of(c)) for c in workload.spec.containers)
+    has_database = any(map(is_database, workload.spec.containers))
     return (
-        is_database
+        has_database
         or workload.kind == "StatefulSet"
         or bool(single_node_claims(manifests, workload))
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -10,6 +11,12 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container
 from wavetank.model.same import once
+
+_DATABASE_IMAGES = re.compile(
+    r"(redis|valkey|keydb|postgres(ql)?|timescaledb|postgis|mysql|mariadb|percona|mongo(db)?|etcd"
+    r"|couchdb|cassandra|clickhouse|influxdb\d?|neo4j|rabbitmq|zookeeper|mssql)(-(?!exporter).+)?"
+)
+"""Matches the images of programs whose replicas share no data unless they are configured to."""
 
 
 def pod_spec_path(workload: Workload) -> str:
@@ -41,6 +48,11 @@ def command_line_of(container: Container) -> str:
 def image_name_of(container: Container) -> str:
     """Return the image without registry, repository and tag: ``redis`` for ``bitnami/redis:7``."""
     return container.image.partition("@")[0].rpartition("/")[2].partition(":")[0]
+
+
+def is_database(container: Container) -> bool:
+    """Return whether the container's image is that of a well-known database or broker."""
+    return _DATABASE_IMAGES.fullmatch(image_name_of(container)) is not None
 
 
 def environment_of(manifests: Manifests, namespace: str, container: Container) -> dict[str, str]:

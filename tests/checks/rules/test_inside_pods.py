@@ -34,6 +34,8 @@ SERVER = container(
         (job(container(), shell("tail -F /log/out", "logs"), cron={}), "wrong"),
         (job(container(), SERVER, annotations=declares(main="ends_after=5")), "wrong"),
         (job(container(), SERVER), "warning"),
+        (job(container(), container("postgres")), "warning"),
+        (job(container(), container("postgres", command=["pg_dump"])), None),
         (job(container(), pod={"initContainers": [PROXY | {"restartPolicy": "Always"}]}), None),
         (job(shell("work; curl -XPOST localhost:9091/quitquitquit"), PROXY), None),
         (job(container(), shell("while true; do [ -f /done ] && exit; done", "sidecar")), None),
@@ -81,6 +83,7 @@ def stopping(script):
     ("manifest", "expected"),
     [
         (workload(stopping("sleep 1m")), "warning"),
+        (workload(stopping("sleep ${T}") | {"env": [{"name": "T", "value": "45"}]}), "warning"),
         (workload(stopping("sleep 20; drain; sleep 15"), kind="StatefulSet"), "warning"),
         (workload(container(lifecycle={"preStop": {"sleep": {"seconds": 30}}})), "warning"),
         (
@@ -109,6 +112,7 @@ def listing(name, port=80, protocol="TCP", **fields):
             "warning",
         ),
         (job(listing("a"), listing("b")), "warning"),
+        (workload(SERVER, container("side", env=[{"name": "PORT", "value": "80"}])), "warning"),
         (workload(SERVER, listing("side", protocol="UDP")), None),
         (workload(SERVER, pod={"initContainers": [listing("setup")]}), None),
         (workload(SERVER, container("side", args=["--upstream=localhost:80"])), None),
@@ -124,7 +128,7 @@ def on_host(name, kind="DaemonSet", **selector):
 
 
 def test_host_ports_clash_on_any_nodes():
-    clash = on_host("a"), on_host("b", "Deployment")
+    clash = on_host("a"), on_host("b", "StatefulSet")
     assert {k: f.weight.value for k, f in findings(*clash).items()} == {
         "host-port-conflict": "wrong"
     }

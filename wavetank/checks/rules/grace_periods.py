@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from string import Template
 
 from attrs import evolve
 
@@ -11,12 +12,17 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import catch_up, declared_behaviours, with_scripts
 from wavetank.invariants.operations.pod_intent import containers_stop_gracefully
-from wavetank.inventory.container_settings import concurrent_containers_of, pod_spec_path
-from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.inventory.container_settings import (
+    concurrent_containers_of,
+    environment_of,
+    pod_spec_path,
+)
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.model.api.pod import Container
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds, sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.life import LEFT_AFTER_HOOK
 from wavetank.model.world import Action
@@ -36,6 +42,8 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
         declared = declared_behaviours(workload)
         for _, container in concurrent_containers_of(workload):
             behaviour = declared.get(container.name, Behaviour())
+            if seconds := _sleep_from_environment(manifests, workload, container):
+                behaviour = evolve(behaviour, hook_takes=seconds)
             hook, stops_in = hook_seconds(container, PRE_STOP, behaviour), behaviour.stops_in or 0
             if hook and hook >= grace:
                 behaviour = evolve(behaviour, stops_in=stops_in or LEFT_AFTER_HOOK + 1)
@@ -67,6 +75,16 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
                     settings,
                 ),
             )
+
+
+def _sleep_from_environment(manifests: Manifests, workload: Workload, container: Container) -> int:
+    """Return how long a preStop hook such as ``sleep $DELAY`` takes, or 0."""
+    handler = (container.rest.get("lifecycle") or {}).get(PRE_STOP) or {}
+    command = " ".join((handler.get("exec") or {}).get("command") or ())
+    if "$" not in command:
+        return 0
+    variables = environment_of(manifests, workload.namespace, container)
+    return sleep_seconds(Template(command).safe_substitute(variables))
 
 
 def _delete_first_pod(plane: ControlPlane) -> list[Action]:

@@ -24,6 +24,7 @@ from wavetank.inventory.container_settings import (
     command_line_of,
     containers_of,
     image_name_of,
+    is_database,
     pod_spec_path,
 )
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
@@ -57,7 +58,9 @@ SIDECAR_IMAGES = re.compile(
 )
 """Matches the images of proxies and agents that run until they are stopped."""
 
-SERVER_NAMES = re.compile(r"sidecar|proxy|shipper|tunnel|^(nginx|redis|memcached|dind)$")
+SERVER_NAMES = re.compile(
+    r"sidecar|proxy|shipper|tunnel|vault-agent|-exporter$|^(nginx|redis|memcached|dind)$"
+)
 
 _ENDLESS_COMMAND = re.compile(
     r"\bsleep inf|\btail (-\S+ (\+?\d+ )?)*-[fF]\b|\bwhile (true|:|\[ ?(1|true) ?\])\s*[;\n]"
@@ -124,7 +127,7 @@ def _endless_containers(
             continue
         is_script = bool(re.match(r"(\S*/)?(ba|a|da)?sh\b", command))
         loops = _ENDLESS_COMMAND.search(command) and not _LEAVES_LOOP.search(command)
-        serves = bool(each.ports and (each.readiness_probe or each.liveness_probe))
+        serves = each.ports or each.readiness_probe or (is_database(each) and not command)
         if (
             loops
             or (SIDECAR_IMAGES.search(image_name_of(each)) and not is_script)

@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator
 from itertools import combinations
 
+from attrs import evolve
+
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -49,8 +51,22 @@ def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
         ports = {each.name: _ports_of(manifests, workload, each) for _, each in containers}
         for (_, first), (path, second) in combinations(containers, 2):
             ours, theirs = ports[first.name], ports[second.name]
+            if _port_variables(first) != _port_variables(second):  # not a shared block of settings
+                ours, theirs = _port_variables(first) | ours, _port_variables(second) | theirs
+            is_twin = evolve(first, name=second.name) == second
             for port in sorted(ours.keys() & theirs.keys())[:1]:
-                yield _report(workload, first, second, path, port[0], ours[port] and theirs[port])
+                is_certain = is_twin or (ours[port] and theirs[port])
+                yield _report(workload, first, second, path, port[0], is_certain)
+
+
+def _port_variables(container: Container) -> dict[Port, bool]:
+    """Return the ports in variables such as ``PORT``, by which many programs choose theirs."""
+    return {
+        (int(value), "TCP"): False
+        for each in container.rest.get("env") or ()
+        if each["name"] in ("PORT", "HTTP_PORT", "SERVER_PORT")
+        and re.fullmatch(r"\d{2,5}", value := str(each.get("value")))
+    }
 
 
 def _ports_of(manifests: Manifests, workload: Workload, container: Container) -> dict[Port, bool]:

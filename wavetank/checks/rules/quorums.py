@@ -28,12 +28,13 @@ QUORUM = "wavetank.dev/quorum"
 
 _QUORUM_PROBE = re.compile(
     r"quorum|endpoint\W+health|/v1/status/leader|/_cluster/health(?!\?local=true)|/health\?ready=1"
+    r"|zkServer\.sh\W+status"
 )
 """Matches readiness probes that ask about the whole cluster."""
 
 _NEEDS_PEERS = re.compile(
     r"initial[-_]cluster[= ]\S+,|bootstrap[-_]expect[= ][2-9]|initial_master_nodes=\S+,\w"
-    r"|quorum[._]voters=\S+,|--join[= ]\S+,",
+    r"|quorum[._]voters=\S+,|--join[= ]\S+,|\bserver\.2=",
     re.IGNORECASE,
 )
 """Matches settings with which a member cannot bootstrap alone."""
