@@ -164,7 +164,7 @@ NAMED = "traces/raft-R3-leader_completeness-cdc549ab.json"
 def test_what_the_pages_name_is_there(site: Path, project: Path) -> None:
     """The examples and the traces, by the names that they have in a clone."""
     port = ("check", "examples/port", "--budget", "200", "--no-save")
-    assert "no problem found" in python(site, project, "-m", "wavetank", *port).stdout
+    assert "no errors;" in python(site, project, "-m", "wavetank", *port).stdout
     own = ("hunt", "--with", "examples/own_invariant.py", "--budget", "5000", "--no-save")
     assert "terms_stay_small" in python(site, project, "-m", "wavetank", *own).stdout
     assert python(site, project, "-m", "wavetank", "replay", NAMED).returncode == 1
