@@ -103,6 +103,7 @@ FAULTS = {
         "hpa-target-missing",
         "never scaled",
     ),
+    "no template": ([rollout(template=None)], "argo-rollout-invalid", "no pod template"),
     "minimum": ([workload(replicas=4), scaled(), BUDGET], "pdb-blocks-drain", "ScaledObject auto"),
     "both": ([rollout(replicas=4), scaled(kind="Rollout"), BUDGET], "pdb-blocks-drain", "Rollout"),
     "target": ([workload(), scaled(target="api")], "hpa-target-missing", "ScaledObject auto"),

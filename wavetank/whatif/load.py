@@ -77,6 +77,9 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
         facts.assume("Helm hooks that do not run during installation are skipped", *hooks)
     if unknown := sorted(manifests.skipped.keys() - {NODE_POOL}):
         facts.assume("objects of unknown kinds are ignored", *unknown)
+    invalid = {each.title for each, problem in manifests.problems if problem.severity == "error"}
+    if invalid := invalid - {each.resource.title for each in manifests.stand_ins}:
+        facts.assume("custom resources that `wavetank check` rejects are ignored", *sorted(invalid))
     for each in manifests.stand_ins:
         facts.assume(f"a {each.resource.kind} acts as a {each.kind}", each.resource.title)
     if manifests.passed_over:

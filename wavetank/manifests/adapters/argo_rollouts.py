@@ -59,6 +59,9 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
             yield Replace(found)
             yield from _check_autoscalers(resource, inputs, found)
     template = source.get("spec.template", {})
+    if not template:
+        yield _invalid("spec", "has no pod template", "set spec.template or spec.workloadRef")
+        return
     labels = dict(source.get("spec.template.metadata.labels", {}))
     yield from _check_services(resource, inputs, labels)
     labels |= resource.get(f"{CANARY}.stableMetadata.labels", {})
