@@ -1,10 +1,59 @@
-"""Marks for tests that run real programs."""
+"""Finds the real programs that tests run, and skips a test whose program is missing.
+
+``make real-programs`` installs them under ``build/`` and includes the tests marked ``slow``.
+``WAVETANK_PROGRAMS`` names another directory of binaries, and ``WAVETANK_NODE_MODULES`` another
+``node_modules``.
+"""
 
 import os
+import shutil
+import sys
+from importlib.util import find_spec
+from pathlib import Path
 
 import pytest
+
+from tests.paths import ROOT
+
+BINARIES = Path(os.environ.get("WAVETANK_PROGRAMS") or ROOT / "build/programs/bin")
+NODE_MODULES = Path(os.environ.get("WAVETANK_NODE_MODULES") or ROOT / "build/node/node_modules")
 
 slow = pytest.mark.skipif(
     not os.environ.get("WAVETANK_REAL_PROGRAMS"),
     reason="runs real programs for minutes; `make real-programs` includes it",
 )
+
+
+def _skip(name):
+    pytest.skip(f"needs {name}; `make real-programs` installs it")
+
+
+def program(name):
+    """Return the path of a binary, such as ``helm`` or ``kube-scheduler``, or skip the test."""
+    folders = (BINARIES, Path(sys.executable).parent, os.environ.get("PATH", ""))
+    return shutil.which(name, path=os.pathsep.join(map(str, folders))) or _skip(name)
+
+
+def control_plane():
+    """Return the directory with the control plane's three binaries, or skip the test."""
+    folder = Path(program("kube-apiserver")).parent
+    for name in ("kube-controller-manager", "kube-scheduler"):
+        if not (folder / name).is_file():
+            _skip(f"{name} in {folder}")
+    return folder
+
+
+def node_modules(package="@kubernetes/client-node"):
+    """Return the ``node_modules`` directory with this npm package, or skip the test."""
+    if shutil.which("node") is None:
+        pytest.skip("needs Node.js")
+    return NODE_MODULES if (NODE_MODULES / package).is_dir() else _skip(package)
+
+
+def python_module(name):
+    """Skip the test unless this top-level module, such as ``dask_kubernetes``, is installed.
+
+    The module is not imported, because importing an operator registers its handlers.
+    """
+    if find_spec(name) is None:
+        _skip(name)

@@ -135,7 +135,7 @@ def _server_flags(server: RealApiServer, folder: str, store: str) -> list[str]:
         f"--etcd-servers=http://{store}",
         "--etcd-compaction-interval=0",
         "--bind-address=127.0.0.1",
-        "--advertise-address=192.0.2.1",
+        "--advertise-address=127.0.0.1",
         f"--secure-port={server.port}",
         f"--cert-dir={folder}",
         f"--token-auth-file={folder}/tokens",
