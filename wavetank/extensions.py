@@ -275,7 +275,9 @@ def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invaria
     declared = tuple(inv for inv in declared_invariants() if inv.component in parts)
     if anomaly is None:
         return declared
-    return tuple(form for inv in declared if (form := inv.in_hunt_for(anomaly)) is not None)
+    forms = (form for inv in declared if (form := inv.in_hunt_for(anomaly)) is not None)
+    # A bug that also violates the invariant of an anomaly is reported by the ordinary one first.
+    return tuple(sorted(forms, key=lambda inv: inv.anomaly not in ("", anomaly)))
 
 
 def invariant_named(layer: Layer[Any], name: str, defect: str | None = None) -> Invariant:
