@@ -197,3 +197,10 @@ def test_an_empty_choice_gets_its_default(saved):
     members = workload(kind="StatefulSet", podManagementPolicy="")
     (found,) = read_dump(saved(members)).objects
     assert found.spec.pod_management_policy == "OrderedReady"
+
+
+def test_a_leftover_service_is_no_error_if_every_port_is_served():
+    web = workload(container(ports=[{"name": "http", "containerPort": 80}]))
+    leftover = service("old", ports=[{"port": 443, "targetPort": "proxy"}])
+    assert severity("service-target-port-missing", web, leftover) == "wrong"
+    assert severity("service-target-port-missing", web, leftover, service()) == "warning"

@@ -13,6 +13,7 @@ from typing import Any
 
 from wavetank.checks.experiment import Experiment, request_service, wait_seconds
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rollouts import services_of
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     a_container_that_hangs_is_restarted,
@@ -207,6 +208,16 @@ def _is_misspelt(service: Service, name: str, ports: Sequence[ContainerPort]) ->
     return bool(get_close_matches(name, unused))
 
 
+def _is_served_otherwise(
+    manifests: Manifests, workload: Workload, ports: Sequence[ContainerPort]
+) -> bool:
+    """Return whether Services reach all of the workload's ports, except those for probes."""
+    services = (each for each in services_of(manifests, workload) if each.spec.cluster_ip != "None")
+    exposed = [port for each in services for port in each.spec.ports]
+    wanted = [each for each in ports if not re.search("probe|health", each.name)]
+    return bool(wanted) and all(any(_reaches(s, (p,)) for s in exposed) for p in wanted)
+
+
 def _check_target_port(
     manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
 ) -> Iterator[ManifestFinding]:
@@ -232,8 +243,9 @@ def _check_target_port(
     weight = Severity.WARNING if isinstance(target, int) else Severity.WRONG
     if weight is Severity.WRONG and is_headless:  # clients connect to the pod's own address
         weight = Severity.NOTE if is_secondary else Severity.WARNING
-    elif (
-        weight is Severity.WRONG and is_secondary and not _is_misspelt(service, str(target), ports)
+    elif weight is Severity.WRONG and (
+        (is_secondary and not _is_misspelt(service, str(target), ports))
+        or _is_served_otherwise(manifests, serving[0], ports)
     ):
         weight = Severity.WARNING  # probably for a feature that is switched off
     yield ManifestFinding(

@@ -203,7 +203,8 @@ def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
         return False
     accounts = {*map(key_of, manifests.of_kind("ServiceAccount"))}
     accounts |= {f"{s}/{n}" for each in _bindings(manifests) for _, s, n in _accounts_in(each)}
-    return name == "default" or f"{workload.namespace}/{name}" in accounts
+    # An input without any account or binding leaves RBAC to other manifests.
+    return bool(accounts) if name == "default" else f"{workload.namespace}/{name}" in accounts
 
 
 def _has_token(manifests: Manifests, workload: Workload) -> bool:
