@@ -37,7 +37,7 @@ parts:
   - &injects {<<: *hook, name: injects.example.com, clientConfig: {url: HOOKS/injects.example.com, caBundle: BUNDLE}}
   - &obeys {<<: *hook, name: obeys.example.com, clientConfig: {url: HOOKS/obeys.example.com, caBundle: BUNDLE}}
   - &slow {<<: *hook, name: slow.example.com, clientConfig: {url: HOOKS/slow.example.com, caBundle: BUNDLE}}
-  - &down {<<: *hook, name: down.example.com, clientConfig: {url: "https://127.0.0.1:1/"}}
+  - &down {<<: *hook, name: down.example.com, clientConfig: {url: NO_SERVER/}}
   - &rehook PATCH validatingwebhookconfigurations/x
 
 limits-by-default:

@@ -196,7 +196,7 @@ custom-under-quota:
   - [POST /apis/NAMESPACE.io/v1/namespaces/NAMESPACE/fleet, *ship]
 
 conversion-is-down:
-  - [*define, {metadata: *named, spec: {<<: *ships, versions: [*v2, *v1], conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1/"}}}}}]
+  - [*define, {metadata: *named, spec: {<<: *ships, versions: [*v2, *v1], conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: NO_SERVER/}}}}}]
   - OTHERS
   - [[GET, *in2, !each ["", /x]]]
   - [[POST, *in2], *ship2]

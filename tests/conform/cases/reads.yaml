@@ -143,7 +143,7 @@ watches-of-ships:
   - [["GET ", *ships, "?fieldSelector=spec.", !each [flag=de, flag=nl, other=a]]]
 unconverted:
   - [POST customresourcedefinitions, {metadata: {name: ships.NAMESPACE.e.com}, spec: {<<: *kind, versions: [*version, {<<: *version, name: v2, storage: false}],
-      conversion: &nobody {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"}}}}}]
+      conversion: &nobody {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: NO_SERVER}}}}}]
   - OTHERS
   - [["GET ", *ships, /x]]
   - WAIT 1

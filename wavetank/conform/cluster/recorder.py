@@ -62,6 +62,7 @@ MAX_DELAY = 2
 _COMMON_FLAGS = (
     "--leader-elect=false",
     "--secure-port=0",
+    "--bind-address=127.0.0.1",
     "--kube-api-qps=500",
     "--kube-api-burst=500",
 )
@@ -84,7 +85,9 @@ def run_control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[Gat
                 *_COMMON_FLAGS,
                 *options,
             ]
-            command += [f"--controllers={each}" for each in besides if "manager" in name]
+            if name == "kube-controller-manager":
+                command += [f"--controllers={each}" for each in besides]
+                command.append(f"--flex-volume-plugin-dir={path.with_name('volume-plugins')}")
             log = path.with_name(f"{name}.log")
             processes[name] = started.enter_context(Process(name, command, log))
         _wait_for_garbage_collector(server, processes["kube-controller-manager"])

@@ -27,7 +27,7 @@ Within a step:
 - ``<a*300>``: a long string. ``!numbered [2000, value]``: a map with that many keys.
 - ``!text '...'``: a body that is sent verbatim.
 - ``NAMESPACE``, ``HOOKS``, ``BUNDLE``: the case's name, and the address and certificate of the
-  recorder's webhooks.
+  recorder's webhooks. ``NO_SERVER``: a URL that refuses connections.
 
 Times in 2019 are compared exactly, and a ``deletionTimestamp`` in whole hours. A replay with
 ``--http`` cannot hold, lag, compact or keep a watch open.

@@ -29,7 +29,7 @@ gag:  # the API server's IP repair controller can write Events at any time
     kind: ValidatingWebhookConfiguration
     metadata: {name: no-events}
     webhooks:
-      - {name: nobody.example.com, admissionReviewVersions: [v1], sideEffects: None, clientConfig: {url: "https://127.0.0.1:1"},
+      - {name: nobody.example.com, admissionReviewVersions: [v1], sideEffects: None, clientConfig: {url: NO_SERVER},
          rules: [{apiGroups: [events.k8s.io], apiVersions: ["*"], operations: ["*"], resources: [events]}],
          namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: default}}}
 

@@ -11,6 +11,7 @@ import json
 import re
 import secrets
 import shutil
+import socket
 import ssl
 import tempfile
 import time
@@ -41,6 +42,7 @@ class RealApiServer:
     - ``release``: its release, such as ``1.34``.
     - ``plugins``: changes to the default admission plugins, such as ``+ServiceAccount -Priority``.
     - ``proxy``: the proxy in front of its etcd, if any.
+    - ``refusing_url``: a URL that refuses connections, for webhooks that are down.
     """
 
     port: int
@@ -49,6 +51,7 @@ class RealApiServer:
     release: str
     plugins: str = ""
     proxy: Any = None
+    refusing_url: str = ""
 
     def connect(self) -> HTTPSConnection:
         """Return a new connection."""
@@ -104,10 +107,14 @@ def run_api_server(
         tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
         etcd.run_etcd(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
         _start_proxy(store.address) if proxied else nullcontext() as proxy,
+        socket.socket() as reserved,
     ):
+        reserved.bind(("127.0.0.1", 0))  # it never listens, and no other program can
+        refusing_url = f"https://127.0.0.1:{reserved.getsockname()[1]}"
         (port,) = free_ports(1)
+        certificate = f"{folder}/apiserver.crt"
         server = RealApiServer(
-            port, secrets.token_hex(), f"{folder}/apiserver.crt", release, plugins, proxy
+            port, secrets.token_hex(), certificate, release, plugins, proxy, refusing_url
         )
         Path(folder, "tokens").write_text(f"{server.token},admin,1,system:masters\n")
         run_program("openssl", "genrsa", "-out", f"{folder}/key", "2048")

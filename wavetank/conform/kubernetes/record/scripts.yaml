@@ -1,6 +1,7 @@
 # Themes defined as data: the `first` requests are sent, followed by a sample of those in `then`.
 # Requests have the same form as under `odd` in objects.yaml. VERSION is a resourceVersion from an
-# earlier response; HOOKS and BUNDLE are the webhook server's URL and CA bundle.
+# earlier response; HOOKS and BUNDLE are the webhook server's URL and CA bundle, and NO_SERVER is a
+# URL that refuses connections.
 # `managed`: compare managedFields. `cached`: wait until admission has observed each write.
 
 parts:
@@ -114,7 +115,7 @@ webhooks:
               - {<<: *hook, name: allows.example.com, clientConfig: {url: HOOKS/allows.example.com, caBundle: BUNDLE}}
               - {<<: *hook, name: denies.example.com, clientConfig: {url: HOOKS/denies.example.com, caBundle: BUNDLE}}
               - {<<: *hook, name: curt.example.com, clientConfig: {url: HOOKS/curt.example.com, caBundle: BUNDLE}}
-              - {<<: *hook, name: down.example.com, clientConfig: !or [{url: "https://127.0.0.1:1"}, {service: {name: none, namespace: NAMESPACE}}]}
+              - {<<: *hook, name: down.example.com, clientConfig: !or [{url: NO_SERVER}, {service: {name: none, namespace: NAMESPACE}}]}
     - [POST /apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations, {metadata: *x, webhooks: [*judge]}]
   then:
     - [!or [POST pods, "POST pods?dryRun=All"], {metadata: {name: !or [x, z], labels: &labels {app: !or [web, db]}}, spec: {containers: [*c]}}]
@@ -271,7 +272,7 @@ conversions:  # the conversion webhook is unavailable
       - metadata: {name: ships.NAMESPACE.e.com}
         spec:
           {group: NAMESPACE.e.com, scope: Namespaced, names: {plural: ships, kind: Ship},
-           conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"}}},
+           conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: NO_SERVER}}},
            versions: [{name: v2, served: true, storage: false, schema: *open}, {name: v1, served: true, storage: true, schema: *open}]}
   then:
     - *ship

@@ -261,6 +261,7 @@ def encode_sequences(server: RealApiServer, tapes: Iterator[SequenceRecorder]) -
     """Yield the lines of the sequences. Each sequence runs when it is taken from ``tapes``."""
     first = SequenceRecorder(server, f"before-{uuid4()}", managed=False)
     for gag in samples("gag", ""):
+        gag["webhooks"][0]["clientConfig"]["url"] = server.refusing_url
         first.unrecorded("POST", collection_of(gag, ""), gag)
     first.let_others_write()
     waiting: deque[SequenceRecorder] = deque()  # waiting for their watches to end

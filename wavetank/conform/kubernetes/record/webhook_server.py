@@ -50,8 +50,8 @@ class _Handler(BaseHTTPRequestHandler):
 
 @contextmanager
 def serve_webhooks(server: RealApiServer) -> Iterator[dict[str, str]]:
-    """Serve the webhooks with the API server's certificate. Yields the values of ``HOOKS`` and
-    ``BUNDLE``.
+    """Serve the webhooks with the API server's certificate. Yields the values of ``HOOKS``,
+    ``BUNDLE`` and ``NO_SERVER``.
     """
     certificate = Path(server.certificate)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -61,6 +61,7 @@ def serve_webhooks(server: RealApiServer) -> Iterator[dict[str, str]]:
         Thread(target=hooks.serve_forever, args=(0.05,), daemon=True).start()
         try:
             bundle = b64encode(certificate.read_bytes()).decode()
-            yield {"HOOKS": f"https://127.0.0.1:{hooks.server_port}", "BUNDLE": bundle}
+            url = f"https://127.0.0.1:{hooks.server_port}"
+            yield {"HOOKS": url, "BUNDLE": bundle, "NO_SERVER": server.refusing_url}
         finally:
             hooks.shutdown()
