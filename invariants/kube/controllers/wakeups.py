@@ -204,11 +204,11 @@ def keys_with_unhandled_events(
     for event in seen.events if role in _WITHOUT_SOME_HANDLERS else ():
         if not _is_unhandled_upstream(after, name, event):
             continue
-        keys = _affected_keys(after, name, event)
-        if keys is None:
+        affected = _affected_keys(after, name, event)
+        if affected is None:
             return _excuse_all(excuses, after, name)
-        if not keys <= excuses[name]:
-            excuses = excuses.set(name, excuses[name] | keys)
+        if not affected <= excuses[name]:
+            excuses = excuses.set(name, excuses[name] | affected)
     return excuses
 
 
