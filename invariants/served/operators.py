@@ -14,9 +14,16 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.object_diff import describe_differences, desired_state
+from wavetank.invariants.served.final_state import IGNORED_KINDS as IGNORED_KINDS
+from wavetank.invariants.served.final_state import UID_PATTERN as UID_PATTERN
+from wavetank.invariants.served.final_state import (
+    describe_final_differences,
+    final_state,
+    object_name,
+)
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.json_text import json_value
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.objects import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -26,9 +33,6 @@ from wavetank.model.world import Action
 
 CreatedByUid = FrozenMap[str, str]
 """The kind and key of each object that the operator has created, by UID."""
-
-IGNORED_KINDS = ("Event", "IPAddress", "Lease", "RangeAllocation")
-"""Bookkeeping kinds of the operator or the cluster, which are not compared."""
 
 
 def _no_created_objects(plane: ControlPlane) -> CreatedByUid:
@@ -41,6 +45,20 @@ def made_by_the_operator(
 ) -> CreatedByUid:
     """All objects that the operator has ever created."""
     return record_creation(made, seen)
+
+
+@ghost("served", start=_no_created_objects, sees=(ApiEvent,))
+def made_for_custom_resources(
+    made: CreatedByUid, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> CreatedByUid:
+    """The first custom resource, and all objects that the operator has created since.
+
+    What the operator creates before that, such as its own configuration, is for no resource.
+    """
+    if made:
+        return record_creation(made, seen)
+    is_first = isinstance(seen.obj, CustomResource) and seen.by != OPERATOR
+    return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_first else made
 
 
 def record_creation(made: CreatedByUid, seen: ApiEvent) -> CreatedByUid:
@@ -57,7 +75,7 @@ def summarize_operator_objects(plane: ControlPlane, made: CreatedByUid) -> dict[
     by the names of their objects.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
-    uids = {obj.metadata.uid: f"<uid of {_display_name(obj)}>" for obj in objects}
+    uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
     found: dict[str, Any] = {}
     for obj in objects:
         if obj.metadata.uid in made and obj.kind not in IGNORED_KINDS:
@@ -73,20 +91,12 @@ def summarize_operator_objects(plane: ControlPlane, made: CreatedByUid) -> dict[
         else:
             continue
         stem = data["metadata"].get("generateName")
-        key = _replace_uids(_display_name(obj), uids)
+        key = _replace_uids(object_name(obj), uids)
         if stem:
             prefix = f"{key[: -len(obj.metadata.name)]}{stem}"
             key = f"{prefix}*{sum(each.startswith(f'{prefix}*') for each in found)}"
         found[key] = summary
     return found
-
-
-def _display_name(obj: Any) -> str:
-    return f"{obj.kind.partition('.')[0]} {key_of(obj)}"
-
-
-UID_PATTERN = re.compile(r"uid-\d+")
-"""The format of the UIDs that the model's API servers assign."""
 
 
 def _replace_uids(data: Any, uids: Mapping[str, str]) -> Any:
@@ -138,10 +148,12 @@ def the_end_is_as_if_nothing_had_gone_wrong(
 ) -> Iterator[str]:
     """After the faults stop, the cluster converges to the same state as in a fault-free run."""
     for seen in observed:
-        if seen.undisturbed:
-            yield from _describe_differences(
-                json_value(seen.undisturbed), summarize_operator_objects(after, made)
-            )
+        expected: Any = json_value(seen.undisturbed) if seen.undisturbed else None
+        if isinstance(expected, list):
+            names = {name for name, _ in expected}
+            yield from describe_final_differences(expected, final_state(after, made, names))
+        elif expected is not None:  # older traces store a map, without the status
+            yield from _describe_differences(expected, summarize_operator_objects(after, made))
 
 
 def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
@@ -159,7 +171,7 @@ def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> It
     "served",
     source="general rule: an operator cleans up the objects it created",
     sees=(LeftAlone,),
-    ghosts=(made_by_the_operator,),
+    ghosts=(made_for_custom_resources,),
 )
 def the_operator_leaves_nothing_behind(
     before: ControlPlane,
@@ -168,8 +180,8 @@ def the_operator_leaves_nothing_behind(
     observed: tuple[LeftAlone, ...],
     made: CreatedByUid,
 ) -> Iterator[str]:
-    """After all custom resources are deleted, none of the objects that the operator created
-    remain.
+    """After all custom resources are deleted, none of the objects that the operator created for
+    them remain.
     """
     if not any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
         for key in summarize_operator_objects(after, made):
@@ -189,9 +201,28 @@ def the_operator_deletes_only_its_own(
     observed: tuple[ApiEvent, ...],
     made: CreatedByUid,
 ) -> Iterator[str]:
-    """An operator deletes only objects that it has created, and its own custom resources."""
+    """An operator deletes only its custom resources, what it has created, and their dependents."""
     for seen in observed:
         if seen.by != OPERATOR or seen.verb != "deleted" or seen.uid in made:
             continue
-        if not isinstance(seen.obj, CustomResource) and not is_deleting(seen.before):
+        if not is_deleting(seen.before) and not _belongs_to_operator(seen.obj, before, made):
             yield f"the operator deleted {seen.kind} {seen.key}, which it did not create"
+
+
+def _belongs_to_operator(obj: Any, plane: ControlPlane, made: CreatedByUid) -> bool:
+    """Return whether an object descends from a custom resource or from one of ``made``."""
+    if obj.kind == "PersistentVolumeClaim":  # the claims of a StatefulSet have no owner
+        sets = (
+            each.rpartition("/")[2] for each in made.values() if each.startswith("StatefulSet ")
+        )
+        if any(re.search(rf"-{re.escape(name)}-\d+$", obj.metadata.name) for name in sets):
+            return True
+    by_uid = {kv.value.metadata.uid: kv.value for kv in plane.store.keys.values()}
+    pending = [obj]
+    while pending:
+        each = pending.pop()
+        owners = [owner.uid for owner in each.metadata.owner_references]
+        if isinstance(each, CustomResource) or any(uid in made for uid in owners):
+            return True
+        pending += [by_uid.pop(uid) for uid in owners if uid in by_uid]
+    return False

@@ -54,8 +54,9 @@ async def main():
 """An operator without any library; a test adds ``look_after``."""
 
 
-def hunt(operator: Path | str) -> OperatorHunt:
-    return OperatorHunt(OperatorProgram(str(operator)), load_cluster_config([str(EXAMPLES)]))
+def hunt(operator: Path | str, *without: str) -> OperatorHunt:
+    config = load_cluster_config([str(EXAMPLES)])
+    return OperatorHunt(OperatorProgram(str(operator)), config, without)
 
 
 def plain(folder: Path, look_after: str) -> OperatorHunt:
@@ -84,12 +85,12 @@ def test_hours_pass_at_once() -> None:
 def test_a_crash_between_two_writes_is_found_and_told_in_one_step() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
-    found = hunt(EXAMPLES / "forgetful.py").go(Budget(steps=8_000), 3).found
+    found = hunt(EXAMPLES / "forgetful.py", "unavailable").go(Budget(steps=8_000), 3).found
     assert found is not None
     assert found.trace.evidence == (
         "Service default/home is missing, but exists in a fault-free run",
     )
-    assert [errand.words for errand in found.plan.errands] == ["creates Website home"]
+    assert [errand.words for errand in found.plan.errands] == ["creates Website default/home"]
     assert [odd.what for odd in found.plan.oddities] == ["killed"]
 
     saved = load_trace(dump_trace(found.trace), "it")

@@ -1,46 +1,45 @@
 """Searches for a run in which a real operator violates an invariant, and shrinks that run.
 
-A run is fully determined by its user operations, its injected faults and a seed. The invariants are
-those of the ``served`` model. The expected final state comes from two fault-free runs, which may
-differ only in values that depend on timing.
+A run is determined by its user operations, its injected faults and a seed. The invariants are those
+of the ``served`` model. The search does not depend on how the operator runs: see ``interface.py``.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Iterator
-from itertools import count
+from collections.abc import Callable, Collection, Iterable, Iterator
+from itertools import count, islice
 from typing import Any
 
 from attrs import evolve, field, frozen
 
 from wavetank.hunts.budget import Budget
-from wavetank.invariants.kube.oracle.object_diff import WILDCARD, describe_differences
-from wavetank.model.api.custom import CustomResource
-from wavetank.model.api.json_text import json_text
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.operators import OPERATOR, LeaveAlone
+from wavetank.model.cluster.operators import OPERATOR
 from wavetank.model.world import Action
+from wavetank.operators.interface import OperatorRun, OperatorRunner
+from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan, attach_plan
 from wavetank.operators.program import OperatorProgram
-from wavetank.operators.runner import OperatorRun, run_operator
-from wavetank.operators.user_operations import (
-    UserOperation,
-    custom_resources_of,
-    generate_operations,
-    lifecycle_operations,
-)
+from wavetank.operators.runner import PythonRunner
+from wavetank.operators.shrinking import shrink_candidates, symptoms_of
+from wavetank.operators.user_operations import GeneratedUser, Scenario, User, UserOperation
 from wavetank.serve.fault_schedule import (
-    FAULT_TYPES,
-    USER,
+    LEADER_LOSS,
+    OPENING_FAULTS,
+    WRITES,
     FaultSchedule,
     InjectedFault,
     enumerate_single_faults,
 )
 from wavetank.serve.recorded_session import describe_divergence, requests_of
 from wavetank.support.errors import BadInput
+from wavetank.support.round_robin import interleave
 from wavetank.traces.trace import Trace
+
+Attempt = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
+"""A plan, and the faults to inject (None: random ones)."""
 
 MAX_SHRINK_RUNS = 60
 """Maximum number of runs spent on shrinking."""
@@ -64,10 +63,12 @@ class OperatorCounterexample:
 class OperatorHuntResult:
     """The result of a hunt on an operator.
 
-    - ``found``: the counterexample, or None.
+    - ``found``: the first counterexample, or None. ``further`` holds the others.
     - ``runs``, ``steps``, ``seconds``: the work done and the wall-clock time taken.
     - ``differs``: how the operator diverged when one run was repeated, or "" if it did not.
     - ``interrupted``: whether Ctrl-C stopped the hunt.
+    - ``undecided``: the number of runs whose final state could not be judged.
+    - ``refused``: what the operator was kept from doing, such as ``connect to db:5432``.
     """
 
     found: OperatorCounterexample | None
@@ -76,6 +77,14 @@ class OperatorHuntResult:
     seconds: float
     differs: str = ""
     interrupted: bool = False
+    further: tuple[OperatorCounterexample, ...] = ()
+    undecided: int = 0
+    refused: tuple[str, ...] = ()
+
+    @property
+    def counterexamples(self) -> tuple[OperatorCounterexample, ...]:
+        """All counterexamples, in the order in which they were found."""
+        return () if self.found is None else (self.found, *self.further)
 
 
 @frozen
@@ -86,6 +95,7 @@ class OperatorReplayResult:
     - ``requests``: the number of requests the operator sent.
     - ``differs``: where those requests diverge from the trace's, or "" if they do not.
     - ``broken``, ``evidence``: the first violated invariant ("" if all hold) and its evidence.
+    - ``is_decided``: whether the final state could be judged.
     """
 
     outcome: OperatorRun = field(repr=False)
@@ -93,25 +103,36 @@ class OperatorReplayResult:
     differs: str
     broken: str = ""
     evidence: tuple[str, ...] = ()
+    is_decided: bool = True
+
+
+def _runner_of(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
+    return PythonRunner(program) if isinstance(program, OperatorProgram) else program
 
 
 def replay_with_operator(
-    program: OperatorProgram, trace: Trace, plan: OperatorPlan
+    program: OperatorProgram | OperatorRunner, trace: Trace, plan: OperatorPlan
 ) -> OperatorReplayResult:
-    """Run the operator in the trace's cluster with the same user operations and faults."""
-    outcome = run_operator(
-        program, trace.config, plan.errands, FaultSchedule(plan.seed, plan.oddities)
-    )
-    last = trace.actions[-1]
-    outcome.tank.judge(last.undisturbed if isinstance(last, LeaveAlone) else "")
+    """Run the operator in the trace's cluster with the same user operations and faults.
+
+    The expected final state comes from new fault-free runs, because a fix may have changed it.
+    """
+    runner = _runner_of(program)
+
+    def run(each: OperatorPlan, config: Any) -> OperatorRun:
+        return runner.run(config, each.errands, FaultSchedule(each.seed, each.oddities))
+
+    outcome = run(plan, trace.config)
+    is_decided = Oracle(run, trace.config).judge(plan, outcome)
     before, now = (
         _operator_requests(trace.actions),
         _operator_requests(outcome.tank.session.run.actions),
     )
     differs = describe_divergence(before, now)
     if not outcome.tank.broken:
-        return OperatorReplayResult(outcome, len(now), differs)
-    name = outcome.tank.broken[0]
+        return OperatorReplayResult(outcome, len(now), differs, is_decided=is_decided)
+    broken = outcome.tank.broken
+    name = trace.invariant if trace.invariant in broken else broken[0]
     return OperatorReplayResult(outcome, len(now), differs, name, outcome.tank.evidence(name))
 
 
@@ -136,207 +157,212 @@ def first_difference(one: OperatorRun, two: OperatorRun) -> str:
     return ""
 
 
-@frozen
-class _Baseline:
-    """A fault-free run: its ``outcome`` and its final state, ``end``."""
-
-    outcome: OperatorRun
-    end: Any
-
-
 class OperatorHunt:
     """A search for bugs in one operator.
 
-    - ``program``: the operator.
+    - ``program``: a Python operator, or the runner of any other.
     - ``config``: the cluster, including the custom resources that users create.
     - ``without``: the names of the fault types that are not injected (see ``FAULT_TYPES``).
+    - ``user``: the source of user operations; by default they are generated from ``config``.
+    - ``invariants``: the names of the invariants that count, or None for all.
     """
 
     def __init__(
-        self, program: OperatorProgram, config: KubeConfig, without: tuple[str, ...] = ()
+        self,
+        program: OperatorProgram | OperatorRunner,
+        config: KubeConfig,
+        without: tuple[str, ...] = (),
+        *,
+        user: User | None = None,
+        invariants: Collection[str] | None = None,
     ) -> None:
-        self.program, self.full, self.without = program, config, without
-        custom_resources_of(config)
-        initial = tuple(obj for obj in config.objects if not isinstance(obj, CustomResource))
-        self.config = evolve(config, objects=initial)
-        self.runs = self.steps = 0
-        self._calms: dict[tuple[UserOperation, ...], _Baseline] = {}
-        self._common: dict[tuple[UserOperation, ...], Any] = {}
-        nodes = config.nodes
-        if nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
-            self.config = evolve(self.config, nodes=nodes[:1])
+        self.program, self.runner, self.full = program, _runner_of(program), config
+        self.without = (*without, LEADER_LOSS.what)  # etcd is a single store here
+        self.user, self.invariants = user or GeneratedUser(config), invariants
+        self.config = evolve(config, objects=self.user.initial_objects)
+        if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
+            self.config = evolve(self.config, nodes=config.nodes[:1])
+        self.oracle = Oracle(lambda plan, each: self.run(plan, plan.oddities, each), self.config)
+        self.runs = self.steps = self.undecided = 0
+        self.refused: dict[str, None] = {}
+        self._unusable: set[UserOperation] = set()
 
-    def run(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
-        """Run the operator with the plan's user operations and the ``given`` faults (None:
-        random).
-        """
-        outcome = run_operator(
-            self.program,
-            self.config,
-            plan.errands,
-            FaultSchedule(plan.seed, given, without=self.without),
-        )
+    def run(
+        self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None, config: Any = None
+    ) -> OperatorRun:
+        """Run the plan's user operations with the ``given`` faults (None: random ones)."""
+        fate = FaultSchedule(plan.seed, given, without=self.without)
+        outcome = self.runner.run(config or self.config, plan.errands, fate)
+        outcome.tank.selected = self.invariants
         self.runs += 1
         self.steps += len(outcome.tank.session.run.actions)
+        self.refused |= dict.fromkeys(outcome.tank.refused)
         return outcome
 
     def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
-        """Run like :meth:`run`, then compare the final state with that of a fault-free run."""
-        baseline = self._calm(plan)
+        """Run like :meth:`run`, then compare the final state with that of fault-free runs."""
+        is_first = not self.runs
+        outcome = self.oracle.fault_free(plan)
+        if is_first:
+            self._refuse_what_does_nothing(outcome)
         if given == ():
-            return baseline.outcome
-        outcome, undisturbed = self.run(plan, given), baseline.end
-        if any(describe_differences(undisturbed, outcome.tank.present())):
-            undisturbed = self._common_end_of(plan)
-        outcome.tank.judge(json_text(undisturbed))
+            is_decided = self.oracle.can_judge(outcome) and not outcome.tank.is_cut_short
+        else:
+            outcome = self.run(plan, given)
+            is_decided = self.oracle.judge(plan, outcome)
+        self.undecided += not is_decided
         return outcome
-
-    def _calm(self, plan: OperatorPlan) -> _Baseline:
-        """Return the fault-free run of the plan's user operations, cached."""
-        if plan.errands not in self._calms:
-            outcome = self.run(plan, ())
-            if not self._calms:
-                self._refuse_what_does_nothing(outcome)
-            end = outcome.tank.present()
-            outcome.tank.judge(json_text(end))
-            self._calms[plan.errands] = _Baseline(outcome, end)
-        return self._calms[plan.errands]
-
-    def _common_end_of(self, plan: OperatorPlan) -> Any:
-        """Return the fault-free final state with timing-dependent values masked.
-
-        A value depends on timing if it changes when the user operations come slightly earlier.
-        """
-        if plan.errands not in self._common:
-            sooner = tuple(
-                InjectedFault(USER, "", number + 1, "soon", 65)
-                for number in range(len(plan.errands))
-            )
-            other = self.run(plan, sooner).tank.present()
-            self._common[plan.errands] = _mask_differences(self._calm(plan).end, other)
-        return self._common[plan.errands]
 
     def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
         """Raise ``BadInput`` if the operator exits or writes nothing in a fault-free run."""
-        name, warning = self.program.name, "; ".join(outcome.said[-1:])
+        name, warning = self.runner.name, "; ".join(outcome.said[-1:])
+        blocked = "".join(
+            f"; it tried to {each}, which is blocked" for each in islice(self.refused, 2)
+        )
         if outcome.ended:
             raise BadInput(
-                f"{name}: the operator exited in a run without faults: {outcome.ended[0]}"
+                f"{name}: the operator exited in a run without faults: {outcome.ended[0]}{blocked}"
             )
         if not outcome.tank.writes:
             because = f"; its last warning: {warning}" if warning else ""
             raise BadInput(
                 f"{name}: the operator made no API writes in response to any user "
-                f"operation{because}"
+                f"operation{because}{blocked}"
             )
 
-    def go(self, budget: Budget, seed: int) -> OperatorHuntResult:
-        """Run plans until an invariant is violated or the budget is spent."""
+    def go(
+        self,
+        budget: Budget,
+        seed: int,
+        findings: int = 1,
+        on_progress: Callable[[], None] = lambda: None,
+    ) -> OperatorHuntResult:
+        """Run plans until ``findings`` different violations are found or the budget is spent."""
         began = time.perf_counter()
         last: tuple[OperatorPlan, OperatorRun] | None = None
-        found, differs, interrupted = None, "", False
+        found: list[OperatorCounterexample] = []
+        known: set[str] = set()
+        differs, interrupted = "", False
         try:
             for plan, given in self._plans(seed):
-                if last is not None and self._is_spent(budget, began):
-                    break
                 outcome = self.judged(plan, given)
-                last = evolve(plan, oddities=outcome.oddities), outcome
-                if outcome.tank.broken:
+                plan = evolve(plan, oddities=outcome.oddities)
+                last = plan, outcome
+                for name in outcome.tank.broken:
+                    if len(found) < findings and (new := symptoms_of(outcome, name) - known):
+                        last = self._record(plan, outcome, name, new, found)
+                        known |= new | symptoms_of(last[1], name)
+                on_progress()
+                if len(found) >= findings or self._is_spent(budget, began):
                     break
+            if last is not None:
+                differs = self.check_repeatable(*last)
         except KeyboardInterrupt:
             interrupted = True
-        if last is not None and last[1].tank.broken:
-            last = self._shrunk(*last)
-            trace = last[1].tank.trace(last[1].tank.broken[0])
-            found = OperatorCounterexample(*last, attach_plan(trace, last[0], self.program.name))
-        if last is not None and not interrupted:
-            differs = first_difference(last[1], self.run(last[0], last[0].oddities))
-        seconds = time.perf_counter() - began
-        return OperatorHuntResult(found, self.runs, self.steps, seconds, differs, interrupted)
+        return OperatorHuntResult(
+            found[0] if found else None,
+            self.runs,
+            self.steps,
+            time.perf_counter() - began,
+            differs,
+            interrupted,
+            tuple(found[1:]),
+            self.undecided,
+            tuple(self.refused),
+        )
 
-    def _plans(self, seed: int) -> Iterator[tuple[OperatorPlan, tuple[InjectedFault, ...] | None]]:
-        """Yield a fault-free plan, then one per possible single fault, then random plans."""
-        plan = OperatorPlan(seed, lifecycle_operations(self.full))
-        yield plan, ()
-        for each in enumerate_single_faults(self._calm(plan).outcome.tank.fate.counts):
-            if each.what not in self.without:
-                yield plan, (each,)
-        for number in count(seed * 100_000):
-            yield OperatorPlan(number, generate_operations(self.full, number)), None
+    def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
+        """Repeat a run. Return where it differs, or "" if the operator is deterministic."""
+        return first_difference(outcome, self.run(plan, plan.oddities))
 
     def _is_spent(self, budget: Budget, began: float) -> bool:
         late = budget.seconds is not None and time.perf_counter() - began > budget.seconds
         return late or (budget.steps is not None and self.steps > budget.steps)
 
+    # -- The order of the search ------------------------------------------------------------------
+
+    def _plans(self, seed: int) -> Iterator[Attempt]:
+        """Yield the opening faults of the first scenario, then go round all sources of runs.
+
+        Each scenario ends right after the operation that it tests, because a later operation can
+        repair the damage: deleting a resource erases a failed creation.
+        """
+        first, *others = self.user.scenarios()
+        start = OperatorPlan(seed, first.operations)
+        opening = self._single_faults(seed, first)
+        yield next(opening)
+        counts = self.oracle.fault_free(start).tank.fate.counts
+        creations = sum(
+            sort == WRITES and where.startswith("POST") and not where.endswith("/events")
+            for sort, where in counts
+        )
+        yield from islice(opening, creations * OPENING_FAULTS)
+        later = interleave(self._single_faults(seed, each) for each in others)
+        yield from interleave((later, opening, later, self._random_plans(seed)))
+
+    def _single_faults(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:
+        """Yield a scenario without faults, then with each fault that its base does not have."""
+        plan = OperatorPlan(seed, scenario.operations)
+        if not self._is_usable(plan):
+            return
+        yield plan, ()
+        calm, tried = self.oracle.fault_free(plan), None
+        if scenario.base:
+            tried = self.oracle.fault_free(OperatorPlan(seed, scenario.base)).tank.fate.counts
+        if self.oracle.can_judge(calm):
+            for each in enumerate_single_faults(calm.tank.fate.counts, tried):
+                if each.what not in self.without:
+                    yield plan, (each,)
+
+    def _random_plans(self, seed: int) -> Iterator[Attempt]:
+        for number in count(seed * 100_000):
+            operations = self.user.random_operations(number)
+            plan = OperatorPlan(number, tuple(o for o in operations if o not in self._unusable))
+            if self._is_usable(plan):
+                yield plan, None
+
+    def _is_usable(self, plan: OperatorPlan) -> bool:
+        """Return False if the operator keeps failing on a guessed value even without faults.
+
+        The value is probably invalid, and no later run uses it.
+        """
+        guesses = {each for each in plan.errands if each.is_guess}
+        if guesses and self.oracle.fault_free(plan).tank.recent_writes:
+            self._unusable |= guesses
+            return False
+        return True
+
     # -- Shrinking --------------------------------------------------------------------------------
 
-    def _shrunk(self, plan: OperatorPlan, outcome: OperatorRun) -> tuple[OperatorPlan, OperatorRun]:
-        """Remove faults, remove user operations and shorten delays while the violation persists.
-
-        On Ctrl-C, stop and return the smallest run found so far.
-        """
-        name, run_limit = outcome.tank.broken[0], self.runs + MAX_SHRINK_RUNS
-        tried = {plan}
-        is_shorter = True
+    def _record(
+        self,
+        plan: OperatorPlan,
+        outcome: OperatorRun,
+        name: str,
+        symptoms: set[str],
+        found: list[OperatorCounterexample],
+    ) -> tuple[OperatorPlan, OperatorRun]:
+        """Shrink a violation and add it to ``found``. On Ctrl-C, add the smallest run so far."""
         try:
-            while is_shorter:
-                is_shorter = False
-                for simpler in _shrink_candidates(plan):
-                    if self.runs >= run_limit:
-                        break
-                    if simpler in tried:
-                        continue
-                    tried.add(simpler)
-                    shorter = self.judged(simpler, simpler.oddities)
-                    if shorter.tank.broken[:1] == (name,):
-                        plan, outcome = evolve(simpler, oddities=shorter.oddities), shorter
-                        is_shorter = True
-                        break
-        except KeyboardInterrupt:
-            pass
+            for smaller in self._shrink(plan, name, symptoms):
+                plan, outcome = smaller
+        finally:
+            trace = attach_plan(outcome.tank.trace(name), plan, self.runner.name)
+            found.append(OperatorCounterexample(plan, outcome, trace))
         return plan, outcome
 
-
-def _shrink_candidates(plan: OperatorPlan) -> Iterator[OperatorPlan]:
-    """Yield simpler variants of ``plan``, with the largest reductions first."""
-    faults = plan.oddities
-    first = tuple(each if each.sort == USER else evolve(each, number=1) for each in faults)
-    for length in range(1, len(plan.errands)):
-        yield evolve(plan, errands=plan.errands[:length], oddities=first)
-    size = len(faults)
-    while size:
-        for start in range(0, len(faults), size):
-            yield evolve(plan, oddities=faults[:start] + faults[start + size :])
-        size //= 2
-    for index in reversed(range(len(plan.errands))):
-        remaining = plan.errands[:index] + plan.errands[index + 1 :]
-        if remaining:
-            yield evolve(
-                plan, errands=remaining, oddities=tuple(_renumber_faults(faults, index + 1))
-            )
-    for index, each in enumerate(faults):
-        way = next(way for way in FAULT_TYPES[each.sort] if way.what == each.what)
-        for seconds in way.seconds[: way.seconds.index(each.seconds)]:
-            changed = evolve(each, seconds=seconds)
-            yield evolve(plan, oddities=(*faults[:index], changed, *faults[index + 1 :]))
-
-
-def _renumber_faults(oddities: tuple[InjectedFault, ...], gone: int) -> Iterator[InjectedFault]:
-    """Yield the faults, renumbered after the removal of user operation number ``gone``."""
-    for each in oddities:
-        if each.sort != USER or each.number < gone:
-            yield each
-        elif each.number > gone:
-            yield evolve(each, number=each.number - 1)
-
-
-def _mask_differences(left: Any, right: Any) -> Any:
-    """Return the JSON that two runs share, with ``WILDCARD`` wherever they differ."""
-    if isinstance(left, dict) and isinstance(right, dict):
-        return {
-            name: _mask_differences(left.get(name), right.get(name))
-            for name in sorted({*left, *right})
-        }
-    if isinstance(left, list) and isinstance(right, list) and len(left) == len(right):
-        return [_mask_differences(first, second) for first, second in zip(left, right, strict=True)]
-    return left if left == right else WILDCARD
+    def _shrink(
+        self, plan: OperatorPlan, name: str, symptoms: set[str]
+    ) -> Iterator[tuple[OperatorPlan, OperatorRun]]:
+        """Yield ever simpler runs that violate the invariant with one of the same symptoms."""
+        run_limit, tried = self.runs + MAX_SHRINK_RUNS, {plan}
+        candidates = shrink_candidates(plan)
+        while self.runs < run_limit and (simpler := next(candidates, None)) is not None:
+            if simpler in tried:
+                continue
+            tried.add(simpler)
+            outcome = self.judged(simpler, simpler.oddities)
+            if name in outcome.tank.broken and symptoms & symptoms_of(outcome, name):
+                plan = evolve(simpler, oddities=outcome.oddities)
+                candidates = shrink_candidates(plan)
+                yield plan, outcome

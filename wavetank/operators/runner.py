@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from hashlib import blake2b
 from typing import Any
 
-from attrs import field, frozen
+from attrs import frozen
 
 from wavetank.operators.blocking_socket import BlockingSocket
 from wavetank.operators.determinism import deterministic_environment
 from wavetank.operators.event_loop import BusyLoopError, SimulatedEventLoop, require_cluster_address
+from wavetank.operators.interface import OperatorRun as OperatorRun
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.simulation import OperatorSimulation
 from wavetank.operators.user_operations import UserOperation
-from wavetank.serve.fault_schedule import FaultSchedule, InjectedFault
+from wavetank.serve.fault_schedule import FaultSchedule
 
 RESTART_DELAY_S = 10.0
 """Seconds before an operator that exited on its own is restarted."""
@@ -24,28 +24,21 @@ MAX_WARNINGS = 200
 
 
 @frozen
-class OperatorRun:
-    """The result of one operator run.
+class PythonRunner:
+    """The :class:`OperatorRunner` for a Python operator, which runs on simulated time."""
 
-    - ``tank``: the cluster in its final state, with the trace.
-    - ``errands``: the user operations.
-    - ``oddities``: the injected faults.
-    - ``log``: every request and watch delivery.
-    - ``said``: the warnings that the operator logged.
-    - ``ended``: one reason for each time the operator exited on its own.
-    """
-
-    tank: OperatorSimulation = field(repr=False)
-    errands: tuple[UserOperation, ...]
-    oddities: tuple[InjectedFault, ...]
-    log: tuple[str, ...] = field(repr=False)
-    said: tuple[str, ...] = field(repr=False)
-    ended: tuple[str, ...]
+    program: OperatorProgram
 
     @property
-    def digest(self) -> str:
-        """A hash of all traffic between the operator and the cluster."""
-        return blake2b("\n".join(self.log).encode(), digest_size=8).hexdigest()
+    def name(self) -> str:
+        """The operator's file or module."""
+        return self.program.name
+
+    def run(
+        self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+    ) -> OperatorRun:
+        """Run the operator to the end."""
+        return run_operator(self.program, config, errands, fate)
 
 
 def run_operator(

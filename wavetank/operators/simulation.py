@@ -1,71 +1,27 @@
-"""The simulated cluster around an operator: schedules requests, watches, controllers and users.
+"""Runs the cluster around an operator on simulated time.
 
-The cluster is a :class:`Session`, as in ``wavetank serve``, so every run is a trace. This module
-decides only order and timing, using an :class:`TimerQueue`. :class:`FaultSchedule` decides which
-faults are injected.
+This module decides only order and timing, using a :class:`TimerQueue`: when requests are handled,
+watch events delivered, controllers run and user operations sent.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from attrs import evolve
-
-from wavetank.invariants.evaluation import Finding
-from wavetank.invariants.served.operators import (
-    IGNORED_KINDS,
-    CreatedByUid,
-    record_creation,
-    summarize_operator_objects,
-)
-from wavetank.model.api.rows import Kind
-from wavetank.model.apiserver.rendering import HttpResponse
-from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.clock import PassTime, due_in
-from wavetank.model.cluster.failures import HealNode
-from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.operators import OPERATOR, USER, LeaveAlone
-from wavetank.model.cluster.servers import RestartServer
-from wavetank.model.cluster.work import Restart
-from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Observation
 from wavetank.model.worlds.served import BEGINS
-from wavetank.operators.request_text import describe_write
+from wavetank.operators.cluster import BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX
+from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.timer_queue import TimerQueue
 from wavetank.operators.transport import MemoryTransport, ServerConnection
-from wavetank.operators.user_operations import MERGE_PATCH, UserOperation
-from wavetank.serve.cluster import with_faults
-from wavetank.serve.discovery import served_kinds
-from wavetank.serve.fault_schedule import (
-    CONTROLLERS,
-    READS,
-    WATCH,
-    WRITES,
-    FaultSchedule,
-    InjectedFault,
-)
+from wavetank.operators.user_operations import UserOperation
+from wavetank.serve.fault_schedule import CONTROLLERS, WATCH, FaultSchedule
 from wavetank.serve.fault_schedule import USER as USERS
-from wavetank.serve.faults import (
-    apply_fault,
-    crash_component,
-    inapplicable_faults,
-    lagging_server,
-    request_shape,
-)
-from wavetank.serve.handler import (
-    IncomingRequest,
-    ServerResponse,
-    WatchStream,
-    encode_watch_events,
-    error_response,
-    handle_request,
-)
-from wavetank.serve.session import SPARE_SERVER_LAGS, Session
-from wavetank.traces.record import build_trace
-from wavetank.traces.trace import Trace
+from wavetank.serve.faults import crash_component
+from wavetank.serve.handler import IncomingRequest, WatchStream, encode_watch_events
 
 NETWORK_LATENCY_S = 0.001
 """One-way network latency, in seconds."""
@@ -80,50 +36,36 @@ IDLE_HEARTBEAT_S = 30.0
 RETRY_INTERVAL_S = 5.0
 """Seconds before a user retries a request that got a 409."""
 MAX_ATTEMPTS = 60
-"""Maximum number of times a user sends one request."""
+"""Number of times a user sends one request before the faults stop, and again afterwards."""
 QUIET_PERIOD_S = 150.0
 """Seconds without a write after which the operator counts as converged."""
 CONVERGENCE_TIMEOUT_S = 600.0
 """Seconds that the operator has to converge after the faults stop."""
 
+MAX_EXCHANGES = 10_000
+"""Number of requests and watch deliveries at which a run is cut short."""
 
-BUILTIN_INVARIANTS_PREFIX = "wavetank.invariants."
-"""Module prefix of the built-in invariants."""
 
+class OperatorSimulation(OperatorCluster):
+    """The cluster side of one operator run on simulated time.
 
-class OperatorSimulation:
-    """The cluster side of one operator run.
-
-    - ``session``: the simulated cluster.
-    - ``log``: every request with its response code, and every watch delivery.
-    - ``story``: timestamped events for the report.
-    - ``made``: the objects that the operator has created.
     - ``is_up``: whether the operator is running.
     - ``down``: if it is not, the seconds until its restart.
     - ``is_over``: whether the run has ended.
     """
 
     def __init__(self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule) -> None:
-        self.agenda, self.fate, self.errands = TimerQueue(), fate, errands
-        self.session = Session(with_faults(config, spare=len(SPARE_SERVER_LAGS)))
-        self.session.alter = self._altered
-        self.log: list[str] = []
-        self.story: list[tuple[float, str]] = []
-        self.made: CreatedByUid = FrozenMap()
+        self.agenda, self.errands = TimerQueue(), errands
+        super().__init__(config, fate, lambda: self.agenda.now, QUIET_PERIOD_S)
         self.is_up = self.is_over = False
         self.down = 0.0
-        self.writes: list[float] = []
         self.stop: Callable[[], None] = lambda: None
         self._asked: list[tuple[ServerConnection, IncomingRequest]] = []
         self._stirred = 0.0
-        self._known: tuple[Any, tuple[Kind, ...]] | None = None
         self._watches: dict[str, tuple[ServerConnection, WatchStream, str]] = {}
         self._is_told: set[str] = set()
         self._has_turn = False
         self._looks = 0
-        self._odd: InjectedFault | None = None
-        self._server = ""
-        self.session.settle()
         self._look_ahead()
 
     # -- Time -------------------------------------------------------------------------------------
@@ -201,87 +143,24 @@ class OperatorSimulation:
         if talk.is_closed or not self.is_up:
             return
         self._sync()
-        path = request.target.partition("?")[0]
-        is_read = request.method in ("GET", "HEAD")
-        is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
-        may_fail = is_resource_path and "selfsubject" not in path
-        sort = READS if is_read else WRITES
-        request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
-        shape = request_shape(request.method, request.target)
-        fault = self.fate.of(sort, shape, tuple(inapplicable_faults(shape))) if may_fail else None
-        fault_type = "" if fault is None else fault.what
-        self._odd = fault
-        answer = self._answered(request)
-        self._note(request, answer, fault)
-        if isinstance(answer, WatchStream):
-            self._watches[answer.watch] = talk, answer, path
+        answer, fault = self.respond(request)
+        if request.method != "GET":
+            self._stir()
+        if len(self.log) > MAX_EXCHANGES:
+            self.tell(f"the run is cut short after {MAX_EXCHANGES:,} requests and watch events")
+            self.is_cut_short = True
+            self._finish()
+        elif isinstance(answer, WatchStream):
+            self._watches[answer.watch] = talk, answer, request.target.partition("?")[0]
             talk.begin()
             self.agenda.after(0, self._spread)
             if answer.seconds:
                 self.agenda.after(answer.seconds, lambda: self._end(answer.watch, talk))
-        elif fault_type == "killed" and fault is not None:
-            self.kill(fault.seconds)
-        elif fault_type == "elsewhere" and fault is not None:
-            self._server = lagging_server(fault.seconds)
-            self.kill(1)
+        elif fault is not None and fault.what in ("killed", "elsewhere"):
+            self.kill(fault.seconds if fault.what == "killed" else 1)
         else:
-            delay = fault.seconds if fault is not None and fault_type == "slow" else 0.0
+            delay = fault.seconds if fault is not None and fault.what == "slow" else 0.0
             self.agenda.after(NETWORK_LATENCY_S + delay, lambda: talk.answer(answer))
-
-    def _altered(self, call: Call) -> Call:
-        """Apply the current fault and the choice of API server to a request from the operator."""
-        if call.client != OPERATOR:
-            return call
-        return apply_fault(evolve(call, server=self._server), self._odd)
-
-    def _answered(self, request: IncomingRequest) -> ServerResponse | WatchStream:
-        self.session.seen = ()
-        try:
-            answer = handle_request(self.session, request)
-        except Exception as error:
-            return error_response(
-                500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
-            )
-        self._count(self.session.seen)
-        if request.method != "GET":
-            self._stir()
-        return answer
-
-    def _count(self, observed: Iterable[Observation]) -> None:
-        """Record the operator's writes."""
-        for event in observed:
-            if isinstance(event, ApiEvent) and event.by == OPERATOR:
-                self.made = record_creation(self.made, event)
-                if event.kind not in IGNORED_KINDS:
-                    self.writes.append(self.agenda.now)
-
-    def _rows(self) -> tuple[Kind, ...]:
-        definitions = self.session.definitions()
-        if self._known is None or self._known[0] != definitions:
-            self._known = definitions, served_kinds(definitions)
-        return self._known[1]
-
-    def tell(self, words: str) -> None:
-        """Add a timestamped event to the report."""
-        self.story.append((self.agenda.now, words))
-
-    def _note(
-        self,
-        request: IncomingRequest,
-        answer: ServerResponse | WatchStream,
-        fault: InjectedFault | None,
-    ) -> None:
-        body = request.body.decode("utf-8", "replace")
-        code = answer.code if isinstance(answer, ServerResponse) else "watch"
-        self.log.append(f"{self.agenda.now:.3f} {request.method} {request.target} {body} -> {code}")
-        rows = {row.plural: row for row in self._rows()}
-        description = describe_write(request, code, rows) if isinstance(code, int) else None
-        if description is not None:
-            self.tell(f"the operator {description}")
-        if fault is not None:
-            self.tell(
-                f"  ! {fault.sentence() if description is None else f'this request {fault.said}'}"
-            )
 
     # -- Watches ----------------------------------------------------------------------------------
 
@@ -353,40 +232,33 @@ class OperatorSimulation:
             if fault is not None and fault.what == "away":
                 self.tell(f"the operator is down for {fault.seconds:g} s")
                 self.kill(fault.seconds)
-            self.tell(f"a user {self.errands[number].words}")
-            self._insist(number, MAX_ATTEMPTS)
+            self._insist(number, 1)
 
         self.agenda.after(gap, carry_out)
 
-    def _insist(self, number: int, tries: int) -> None:
-        """Send a user's request, retrying while the object to be created is still being deleted."""
+    def _insist(self, number: int, attempt: int) -> None:
+        """Send a user's request, retrying while the object to be created is still being deleted.
+
+        If that takes long, the faults stop, so that only the operator can be what blocks it.
+        """
         errand = self.errands[number]
         self._sync()
-        kind = MERGE_PATCH if errand.method == "PATCH" else "application/json"
-        answer = self.session.call(
-            Call(USER, errand.method, errand.path, content_type=kind, body=errand.body)
-        )
-        self.log.append(f"{self.agenda.now:.3f} the user {errand.words}")
+        must_retry = self.perform(errand, is_retry=attempt > 1)
         self._stir()
-        if isinstance(answer, HttpResponse) and answer.code == 409 and tries > 1:
-            self.agenda.after(RETRY_INTERVAL_S, lambda: self._insist(number, tries - 1))
-        else:
-            self._errand(number + 1)
+        if must_retry and attempt < 2 * MAX_ATTEMPTS:
+            if attempt == MAX_ATTEMPTS:
+                self.end_faults()
+            self.agenda.after(RETRY_INTERVAL_S, lambda: self._insist(number, attempt + 1))
+            return
+        if must_retry:
+            waited = attempt * RETRY_INTERVAL_S
+            self.tell(f"the user gives up after {waited:g} s: the old object still exists")
+        self._errand(number + 1)
 
     # -- End of the run ---------------------------------------------------------------------------
 
     def _calm(self) -> None:
-        """Start the calm phase: stop injecting faults, heal nodes and restart crashed
-        components.
-        """
-        self.fate.is_over, self.session.lags = True, False
-        plane = self.session.plane
-        for action in (
-            *map(HealNode, plane.cut),
-            *map(RestartServer, plane.servers),
-            *map(Restart, plane.names),
-        ):
-            self.session.take(action)
+        self.end_faults()
         self._stir()
         self._rest(self.agenda.now)
 
@@ -394,53 +266,15 @@ class OperatorSimulation:
         now = self.agenda.now
         last = max((since, *self.writes[-1:]))
         if now - last >= QUIET_PERIOD_S or now - since >= CONVERGENCE_TIMEOUT_S:
-            self.is_over = True
-            self.stop()
+            self._finish()
         else:
             self.agenda.after(15, lambda: self._rest(since))
 
-    def judge(self, undisturbed: str) -> None:
-        """Check the final state against ``undisturbed``, the final state of a fault-free run.
-
-        The user's own ``eventually`` invariants must also be satisfied by now.
-        """
-        writes = sum(when > self.agenda.now - QUIET_PERIOD_S for when in self.writes)
+    def _finish(self) -> None:
         self._sync()
-        run = self.session.run
-        if not run.step(LeaveAlone(int(QUIET_PERIOD_S), writes, undisturbed)):
-            run.findings = tuple(
-                Finding(each.invariant, each.missing)
-                for each in run.checker.reached(run.world, run.readings)
-                if each.missing
-                and not each.invariant.check.__module__.startswith(BUILTIN_INVARIANTS_PREFIX)
-            )
-
-    @property
-    def broken(self) -> tuple[str, ...]:
-        """The names of the invariants violated during the run or in its final state."""
-        ended = (each.invariant.name for each in self.session.run.findings)
-        return (*(each.trace.invariant for each in self.session.broken), *ended)
-
-    def evidence(self, invariant: str) -> tuple[str, ...]:
-        """Return the evidence for the violation of ``invariant``."""
-        for each in self.session.broken:
-            if each.trace.invariant == invariant:
-                return each.trace.evidence
-        found = self.session.run.findings
-        return next(each.evidence for each in found if each.invariant.name == invariant)
-
-    def trace(self, invariant: str) -> Trace:
-        """Return the trace up to the violation of ``invariant``."""
-        for each in self.session.broken:
-            if each.trace.invariant == invariant:
-                return each.trace
-        run = self.session.run
-        run.findings = tuple(each for each in run.findings if each.invariant.name == invariant)
-        return build_trace(run, None, "operator", None)
-
-    def present(self) -> dict[str, Any]:
-        """Return the operator's objects that currently exist."""
-        return summarize_operator_objects(self.session.plane, self.made)
+        self.finish()
+        self.is_over = True
+        self.stop()
 
 
 def _request_sort_key(each: tuple[ServerConnection, IncomingRequest]) -> tuple[str, str, bytes]:

@@ -1,25 +1,30 @@
-"""User operations on an operator's custom resources: create, patch and delete.
+"""User operations around an operator: creating, editing and deleting its resources and Namespaces.
 
 The operations are derived from the user's manifests and a seed. Each is an ordinary API request.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from itertools import count
 from random import Random
-from typing import Any
+from typing import Any, Protocol
 
-from attrs import frozen
+from attrs import field, frozen
 
-from wavetank.manifests.spec_changes import SpecChange, scalar_changes
+from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.objects import encode_object
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.operators.spec_edits import spec_edits
 from wavetank.serve.discovery import served_kinds
+from wavetank.serve.faults import MERGE_PATCH as MERGE_PATCH
 from wavetank.support.errors import BadInput
+from wavetank.support.round_robin import interleave
 
-MERGE_PATCH = "application/merge-patch+json"
+MAX_EDIT_SCENARIOS = 6
+"""Number of edits that are tested with single faults. Random runs use all edits."""
 
 
 @frozen
@@ -28,12 +33,39 @@ class UserOperation:
 
     - ``words``: a description of the operation, for reports.
     - ``method``, ``path``, ``body``: the HTTP request.
+    - ``is_guess``: whether it sets a made-up value, which may be invalid for the operator.
     """
 
     words: str
     method: str
     path: str
     body: str = ""
+    is_guess: bool = field(default=False, eq=False)
+
+
+Operations = tuple[UserOperation, ...]
+
+
+@frozen
+class Scenario:
+    """User ``operations`` to test with single faults. Another scenario covers ``base``."""
+
+    operations: Operations
+    base: Operations = ()
+
+
+class User(Protocol):
+    """A source of user operations."""
+
+    @property
+    def initial_objects(self) -> tuple[Any, ...]:
+        """The objects that exist before the first operation."""
+
+    def scenarios(self) -> Sequence[Scenario]:
+        """Return at least one scenario, the most important first."""
+
+    def random_operations(self, seed: int) -> Operations:
+        """Return the operations for a run with random faults."""
 
 
 def custom_resources_of(config: KubeConfig) -> tuple[CustomResource, ...]:
@@ -46,7 +78,7 @@ def custom_resources_of(config: KubeConfig) -> tuple[CustomResource, ...]:
         raise BadInput(
             "--operator needs manifests with the operator's CustomResourceDefinition and at "
             "least one resource of that kind, which user operations then create, update and "
-            "delete"
+            "delete; or give your own operations with --script"
         )
     return resources
 
@@ -61,65 +93,98 @@ def collection_paths(config: KubeConfig) -> dict[str, str]:
     return paths
 
 
+@frozen
+class _Subject:
+    """The operations on one object."""
+
+    create: UserOperation
+    edits: Operations
+    delete: UserOperation
+
+
+class GeneratedUser:
+    """The built-in :class:`User`. Raises ``BadInput`` if there is no custom resource."""
+
+    def __init__(self, config: KubeConfig) -> None:
+        self.initial_objects = tuple(o for o in config.objects if not isinstance(o, CustomResource))
+        self._resources = [_resource(each, config) for each in custom_resources_of(config)]
+        self._namespace = _new_namespace(config)
+
+    def scenarios(self) -> Sequence[Scenario]:
+        """Return the creation of all resources, and that followed by each other kind of change."""
+        created = tuple(each.create for each in self._resources)
+        deleted = tuple(each.delete for each in reversed(self._resources))
+        edits = [*interleave(iter(each.edits) for each in self._resources)][:MAX_EDIT_SCENARIOS]
+        endings: list[Operations] = [
+            *((edit,) for edit in edits[:1]),
+            deleted,
+            (*deleted, *created),
+            (self._namespace.create,),
+            *((edit,) for edit in edits[1:]),
+        ]
+        return [Scenario(created), *(Scenario((*created, *each), created) for each in endings)]
+
+    def lifecycle(self) -> Operations:
+        """Return operations that create, edit, delete and recreate each custom resource."""
+        lives = ((r.create, *r.edits[:1], r.delete, r.create) for r in self._resources)
+        return tuple(operation for life in lives for operation in life)
+
+    def random_operations(self, seed: int) -> Operations:
+        """Return a random life for each object, interleaved."""
+        random = Random(f"errands {seed}")
+        pending = []
+        for each in (*self._resources, *([self._namespace] if random.random() < 0.25 else ())):
+            edits = random.choices(each.edits, k=random.choice((0, 1, 1, 2))) if each.edits else []
+            ending = (each.delete, each.create)[: random.randrange(3)]
+            pending.append([each.create, *edits, *ending])
+        interleaved = []
+        while any(pending):
+            interleaved.append(random.choice([life for life in pending if life]).pop(0))
+        return tuple(interleaved)
+
+
 def lifecycle_operations(config: KubeConfig) -> tuple[UserOperation, ...]:
     """Return operations that create, patch, delete and recreate each custom resource."""
-    return tuple(
-        errand
-        for resource, address in _resources_with_paths(config)
-        for errand in _operations_on(resource, address, lambda changes: changes[:1], "comes back")
-    )
+    return GeneratedUser(config).lifecycle()
 
 
 def generate_operations(config: KubeConfig, seed: int) -> tuple[UserOperation, ...]:
     """Generate the user operations for ``seed``, interleaving those on different resources."""
-    random = Random(f"errands {seed}")
-
-    def chosen(changes: Sequence[SpecChange]) -> list[SpecChange]:
-        return [
-            random.choice(changes) for _ in range(random.choice((0, 1, 1, 2)) if changes else 0)
-        ]
-
-    pending = [
-        list(
-            _operations_on(
-                resource, address, chosen, random.choice(("stays", "goes", "comes back"))
-            )
-        )
-        for resource, address in _resources_with_paths(config)
-    ]
-    interleaved = []
-    while any(pending):
-        interleaved.append(random.choice([life for life in pending if life]).pop(0))
-    return tuple(interleaved)
+    return GeneratedUser(config).random_operations(seed)
 
 
-def _resources_with_paths(config: KubeConfig) -> Iterator[tuple[CustomResource, str]]:
-    addresses = collection_paths(config)
-    for resource in custom_resources_of(config):
-        yield resource, addresses[resource.kind]
+def _resource(resource: CustomResource, config: KubeConfig) -> _Subject:
+    data, meta = encode_object(resource), resource.metadata
+    collection = collection_paths(config)[resource.kind].format(
+        namespace=meta.namespace or "default"
+    )
+    path, label = f"{collection}/{meta.name}", object_name(resource)
+
+    def edits() -> Iterator[UserOperation]:
+        for edit in spec_edits(resource, config.objects):
+            words = f"sets {edit.field} of {label} to {json_text(edit.value)}"
+            yield UserOperation(words, "PATCH", path, json_text(edit.patch), edit.is_guess)
+
+    return _Subject(
+        UserOperation(f"creates {label}", "POST", collection, json_text(data)),
+        tuple(edits()),
+        UserOperation(f"deletes {label}", "DELETE", path),
+    )
 
 
-def _operations_on(
-    resource: CustomResource,
-    address: str,
-    chosen: Callable[[Sequence[SpecChange]], Sequence[SpecChange]],
-    ending: str,
-) -> Iterator[UserOperation]:
-    """Yield the operations on one resource. ``chosen`` selects among the possible spec changes."""
-    data = encode_object(resource)
-    meta = data["metadata"]
-    collection = address.format(namespace=meta.get("namespace", "default"))
-    object_path = f"{collection}/{meta['name']}"
-    label = f"{resource.custom_kind} {meta['name']}"
-    create = UserOperation(f"creates {label}", "POST", collection, json_text(data))
-    yield create
-    for path, value in chosen(list(scalar_changes(data.get("spec", {})))):
-        body: Any = value
-        for name in reversed(path):
-            body = {name: body}
-        description = f"sets spec.{'.'.join(path)} of {label} to {value}"
-        yield UserOperation(description, "PATCH", object_path, json_text({"spec": body}))
-    if ending != "stays":
-        yield UserOperation(f"deletes {label}", "DELETE", object_path)
-    if ending == "comes back":
-        yield create
+def _new_namespace(config: KubeConfig) -> _Subject:
+    """Return operations on a Namespace that resembles one in the manifests, in name and labels."""
+    existing = {o.metadata.name: o.metadata for o in config.objects if o.kind == "Namespace"}
+    own = [name for name in existing if name != "default" and not name.startswith("kube-")]
+    model = own[0] if own else "default"
+    name = next(each for n in count(2) if (each := f"{model[:55]}-{n}") not in existing)
+    labels = dict(existing[model].labels) if model in existing else {}
+    labels.pop("kubernetes.io/metadata.name", None)
+    collection, label = "/api/v1/namespaces", f"Namespace {name}"
+    data = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}}
+    change = json_text({"metadata": {"labels": dict.fromkeys(labels) or {"team": "other"}}})
+    return _Subject(
+        UserOperation(f"creates {label}", "POST", collection, json_text(data)),
+        (UserOperation(f"changes the labels of {label}", "PATCH", f"{collection}/{name}", change),),
+        UserOperation(f"deletes {label}", "DELETE", f"{collection}/{name}"),
+    )

@@ -12,8 +12,11 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from fnmatch import fnmatchcase
 from hashlib import blake2b
+from itertools import islice
 
 from attrs import define, field, frozen
+
+from wavetank.support.round_robin import interleave
 
 READS = "GET"
 WRITES = "write"
@@ -68,7 +71,7 @@ FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
             (120, 600),
         ),
         *_REJECTIONS,
-        FaultType("conflict", "is rejected with a conflict: the object has been modified"),
+        FaultType("conflict", "comes just after another client has modified the object"),
         FaultType("lost", "takes effect, but the client gets a timeout"),
         FaultType("slow", "takes effect, but the response is delayed by {seconds:g} s", (2, 20)),
         LEADER_LOSS,
@@ -137,28 +140,82 @@ class InjectedFault:
 
 
 SINGLE_FAULT_ORDER = (
+    (WRITES, "unavailable"),
     (WRITES, "killed"),
-    (WRITES, "elsewhere"),
-    (USER, "away"),
-    (WATCH, "late"),
     (WRITES, "lost"),
-    (USER, "soon"),
-    (WATCH, "dropped"),
     (WRITES, "slow"),
+    (WRITES, "elsewhere"),
     (WRITES, "conflict"),
+    (WRITES, "throttled"),
+    (USER, "away"),
+    (USER, "soon"),
+    (WATCH, "late"),
+    (WATCH, "dropped"),
+    (READS, "unavailable"),
+    (READS, "stale"),
     (CONTROLLERS, "late"),
 )
-"""Fault types that are tried one at a time before any random run, most revealing first."""
+"""Fault types that are tried one at a time, most revealing first within each category."""
+
+OPENING_FAULTS = 3
+"""Number of fault types that every distinct creation gets before anything else is tried."""
+
+MAX_OCCURRENCES = 8
+"""Number of occurrences of one event that get single faults. A polling client has hundreds."""
+
+EventCounts = Mapping[tuple[str, str], int]
+"""How often each event occurred in a run, by category and event."""
 
 
-def enumerate_single_faults(counts: Mapping[tuple[str, str], int]) -> Iterator[InjectedFault]:
-    """Yield every single fault that a run could have. ``counts`` holds its event counts."""
-    for sort, what in SINGLE_FAULT_ORDER:
-        way = next(way for way in FAULT_TYPES[sort] if way.what == what)
-        for (kind, where), times in counts.items():
-            for number in range(1, times + 1 if kind == sort else 0):
-                if what != "conflict" or where.startswith(("PUT", "PATCH")):
-                    yield InjectedFault(sort, where, number, what, way.seconds[-1])
+def enumerate_single_faults(
+    counts: EventCounts, after: EventCounts | None = None
+) -> Iterator[InjectedFault]:
+    """Yield the single faults of a run whose event counts are ``counts``.
+
+    Creations come first. The order then rotates through the distinct events and the fault types,
+    so that one frequent request cannot use up a budget. The occurrences in ``after`` are skipped.
+    """
+
+    def faults_of(sort: str, where: str, turn: int) -> Iterator[InjectedFault]:
+        names = [what for kind, what in SINGLE_FAULT_ORDER if kind == sort]
+        if sort in (READS, WRITES):
+            names = [what for what in names if what not in set(inapplicable_faults(where))]
+        if not where.startswith("POST"):
+            names = names[turn % len(names) :] + names[: turn % len(names)]
+        first = (after or {}).get((sort, where), 0) + 1
+        numbers = range(first, counts[sort, where] + 1)[:MAX_OCCURRENCES]
+        seconds = {way.what: way.seconds[-1] for way in FAULT_TYPES[sort]}
+        for shift in range(len(names)):
+            for position, number in enumerate(numbers):
+                what = names[(shift + position) % len(names)]
+                yield InjectedFault(sort, where, number, what, seconds[what])
+
+    creations: list[Iterator[InjectedFault]] = []
+    writes: list[Iterator[InjectedFault]] = []
+    others: dict[str, list[Iterator[InjectedFault]]] = {}
+    for sort, where in counts:
+        if sort != WRITES:
+            group = others.setdefault(sort, [])
+        elif where.endswith("/events"):
+            continue
+        else:
+            group = creations if where.startswith("POST") else writes
+        group.append(faults_of(sort, where, len(group)))
+    yield from interleave(islice(each, OPENING_FAULTS) for each in creations)
+    rest = interleave(map(interleave, others.values()))
+    yield from interleave((interleave(writes), interleave(creations), rest))
+
+
+def inapplicable_faults(shape: str) -> Iterator[str]:
+    """Yield the fault types that cannot apply to requests of this shape."""
+    if not shape.startswith(("PUT", "PATCH")):
+        yield "conflict"
+    if "?watch" not in shape:
+        yield "unstreamed"
+    if "resourceVersion=" not in shape:
+        yield "expired"
+    if not shape.endswith("?resourceVersion=0"):
+        yield "stale"  # other reads return etcd's state, whichever API server handles them
 
 
 @define

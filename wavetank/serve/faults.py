@@ -11,7 +11,9 @@ from collections.abc import Collection, Iterable, Iterator
 
 from attrs import define, evolve, field, frozen
 
+from wavetank.model.api.json_text import json_text
 from wavetank.model.apiserver.options import flag_in, query_of
+from wavetank.model.apiserver.routes import take_apart
 from wavetank.model.cluster.clients import FAULTS, SLOW, UNSTREAMED, Call, watches_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import Crash, CrashNode
@@ -31,11 +33,20 @@ from wavetank.serve.fault_schedule import (
     FaultType,
     InjectedFault,
 )
+from wavetank.serve.fault_schedule import inapplicable_faults as inapplicable_faults
 from wavetank.serve.session import SPARE_SERVER_LAGS, Session
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 OPERATOR_ONLY_FAULTS = ("killed", "elsewhere")
 """Fault types that apply only to an operator whose process wavetank controls."""
+
+MERGE_PATCH = "application/merge-patch+json"
+
+OTHER_CLIENT = "another-client"
+"""The name of the client whose write causes a conflict."""
+
+_TOUCH_ANNOTATION = "kopf.zalando.org/touched-by-wavetank"
+"""kopf does not call update handlers for a change under this prefix."""
 
 _SERVE_ONE_IN = {READS: 8, WRITES: 8, WATCH: 8, CONTROLLERS: 32}
 _RECOVERY_DELAY_S = 120
@@ -52,16 +63,17 @@ def request_shape(method: str, target: str) -> str:
     return f"{method} {path}{'?' if parameters else ''}{'&'.join(parameters)}"
 
 
-def inapplicable_faults(shape: str) -> Iterator[str]:
-    """Yield the fault types that cannot apply to requests of this shape."""
-    if not shape.startswith(("PUT", "PATCH")):
-        yield "conflict"
-    if "?watch" not in shape:
-        yield UNSTREAMED
-    if "resourceVersion=" not in shape:
-        yield "expired"
-    if not shape.endswith("?resourceVersion=0"):
-        yield "stale"  # other reads return etcd's state, whichever API server handles them
+def touch_object(session: Session, target: str) -> None:
+    """Let another client modify the object at ``target``, as happens before any real conflict.
+
+    An annotation is added and removed again, so only the resourceVersion changes.
+    """
+    parsed = take_apart(path := target.partition("?")[0])
+    if parsed is not None and len(parsed.within) > 2:
+        path = path.rpartition("/")[0]  # a subresource
+    for value in ("true", None):
+        body = json_text({"metadata": {"annotations": {_TOUCH_ANNOTATION: value}}})
+        session.answered(Call(OTHER_CLIENT, "PATCH", path, content_type=MERGE_PATCH, body=body))
 
 
 def apply_fault(call: Call, odd: InjectedFault | None) -> Call:
@@ -127,6 +139,8 @@ class FaultInjector:
         shape = request_shape(call.method, call.path)
         fault = self.fate.of(sort, f"{call.client} {shape}", tuple(inapplicable_faults(shape)))
         self.late = fault.seconds if fault is not None and fault.what == SLOW else 0
+        if fault is not None and fault.what == "conflict":
+            touch_object(self.session, call.path)
         self.session.loses_leader = fault is not None and fault.what == LEADER_LOSS.what
         return apply_fault(call, fault)
 

@@ -13,6 +13,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Bind, Patch, Update, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
@@ -45,7 +46,7 @@ def the_generation_counts_changes_of_the_spec(
     It may also increase when deletion is requested, and when a Deployment's annotations change (the
     registry's Deployment strategy). For a kind without a spec, everything but metadata counts as
     the spec. Kinds without a generation are exempt. So are bindings, which the conventions do not
-    cover.
+    cover. A custom resource's status counts as its spec if there is no status subresource.
     """
     for event, was, now in updated_objects(observed):
         old, new = was.metadata.generation, now.metadata.generation
@@ -53,6 +54,12 @@ def the_generation_counts_changes_of_the_spec(
             continue
         marked = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
         has_changed = _spec_of(was) != _spec_of(now)
+        if isinstance(now, CustomResource):
+            has_changed |= was.rest != now.rest
+            if was.status != now.status:
+                lacking = _lacks_status_subresource(before, now)
+                has_changed |= bool(lacking) and all(lacking)
+                marked |= any(lacking)  # it depends on the version that the client wrote
         if event.kind == "Deployment":
             marked |= was.metadata.annotations != now.metadata.annotations
         if new != old + 1 if has_changed else new != old and not (marked and new == old + 1):
@@ -61,6 +68,16 @@ def the_generation_counts_changes_of_the_spec(
                 f"{event.kind} {event.key} went from generation {old} to {new}; expected "
                 f"{old + has_changed}, because {what}"
             )
+
+
+def _lacks_status_subresource(plane: ControlPlane, obj: CustomResource) -> list[bool]:
+    """Return, for each version of the object's kind, whether the status is an ordinary field."""
+    return [
+        "status" not in version.subresources
+        for each in plane.objects(CustomResourceDefinition)
+        if f"{each.spec.names.kind}.{each.spec.group}" == obj.kind
+        for version in each.spec.versions
+    ]
 
 
 def _spec_of(obj: Any) -> Any:

@@ -1,0 +1,297 @@
+"""The state in which an operator leaves a cluster, and its comparison between runs.
+
+A final state is a list of ``[name, content]`` entries. An expectation has the same form, and is
+built from several fault-free runs: whatever differs between them (random names, passwords) becomes
+a placeholder. Lists are compared without regard to order.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+from itertools import takewhile
+from typing import Any
+
+from wavetank.invariants.kube.oracle.object_diff import desired_state
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.objects import encode_object
+from wavetank.model.cluster.cluster import ControlPlane
+
+Entries = list[list[Any]]
+"""``[name, content]`` for each object. In a name, ``*`` stands for a generated or random part."""
+
+IGNORED_KINDS = ("Event", "IPAddress", "Lease", "RangeAllocation")
+"""Bookkeeping kinds of the operator or the cluster, which are not compared."""
+
+UID_PATTERN = re.compile(r"uid-\d+")
+"""The format of the UIDs that the model's API servers assign."""
+
+ANY = "<any value>"
+OPTIONAL = "<any value, or none>"
+OTHER_KEYS = "<other keys>"
+"""A key that allows a map to have keys that are not listed."""
+CONCEALED = "<a different secret value>"
+
+_TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?([.,]\d+)?(Z|[+-]\d\d:?\d\d)?")
+_ADDRESS = re.compile(r"\b\d{1,3}(\.\d{1,3}){3}\b")
+_HISTORY_FIELD = re.compile(
+    r"^(kopf|history|events|logs?|node|nodeName)$|^last_?(error|failure|exception)"
+    r"|(generation|resource_?version|retries|attempts|restarts|failures|duration|uptime)$"
+    r"|(retry|attempt|restart|failure|error|reconcile|reconciliation|sync|update)s?_?count$"
+    r"|^(reconciles|reconciliations)$",
+    re.IGNORECASE,
+)
+"""Status fields that record how a state was reached, which faults change legitimately."""
+_BOOKKEEPING_ANNOTATION = re.compile(r"kopf|kubernetes\.io/|last-handled-configuration$")
+_YEAR_S = 365 * 86400
+
+
+def object_name(obj: Any) -> str:
+    """Return an object's kind and key: ``Website default/home``."""
+    return f"{obj.kind.partition('.')[0]} {key_of(obj)}"
+
+
+def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str] = ()) -> Entries:
+    """Return the custom resources, the objects with a UID in ``made``, and those named in ``also``.
+
+    Objects whose owners are gone are omitted, because the garbage collector deletes them.
+    """
+    objects = [kv.value for kv in plane.store.keys.values()]
+    uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
+    stems = "|".join(map(re.escape, sorted(plane.mint.names, key=len, reverse=True)))
+    generated = re.compile(rf"({stems})\d+\b" if stems else "(?!)()")
+
+    def stable(text: str) -> str:
+        text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
+        return _TIME.sub("<time>", generated.sub(r"\1*", text))
+
+    entries = []
+    for obj in objects:
+        meta, is_custom = obj.metadata, isinstance(obj, CustomResource)
+        is_made = meta.uid in made
+        if obj.kind in IGNORED_KINDS or not (is_made or is_custom or object_name(obj) in also):
+            continue
+        if meta.owner_references and all(each.uid not in uids for each in meta.owner_references):
+            continue
+        data = encode_object(obj)
+        content = {"labels": dict(meta.labels), **desired_state(data)} if is_made else {}
+        if is_custom:
+            content["status"] = _lasting_status(data.get("status") or {}, plane.clock)
+            if meta.deletion_timestamp is not None:
+                content["being deleted"] = True
+        elif not is_made:
+            notes = meta.annotations.items()
+            kept = {key: text for key, text in notes if not _BOOKKEEPING_ANNOTATION.search(key)}
+            content = {"labels": dict(meta.labels), "annotations": kept, **desired_state(data)}
+        entries.append([stable(object_name(obj)), _map_strings(content, stable)])
+    return entries
+
+
+def _map_strings(data: Any, change: Callable[[str], str]) -> Any:
+    if isinstance(data, dict):
+        return {change(key): _map_strings(value, change) for key, value in data.items()}
+    if isinstance(data, list):
+        return [_map_strings(item, change) for item in data]
+    return change(data) if isinstance(data, str) else data
+
+
+def _lasting_status(data: Any, now: int) -> Any:
+    """Return a status without times, retry counters, allocated addresses and condition messages."""
+    if isinstance(data, list):
+        return [_lasting_status(item, now) for item in data]
+    if not isinstance(data, dict):
+        return _ADDRESS.sub("<address>", data) if isinstance(data, str) else data
+    is_condition = "type" in data and "status" in data
+    kept = {
+        key: _lasting_status(value, now)
+        for key, value in data.items()
+        if not (_HISTORY_FIELD.search(key) or _is_time(value, now))
+        and not (is_condition and key == "message")
+    }
+    return {key: value for key, value in kept.items() if value not in (None, "", [], {})}
+
+
+def _is_time(value: Any, now: int) -> bool:
+    if isinstance(value, int | float):
+        return any(abs(value / unit - now) < _YEAR_S for unit in (1, 1000))
+    return isinstance(value, str) and _TIME.fullmatch(value) is not None
+
+
+# -- Comparison -----------------------------------------------------------------------------------
+
+
+def describe_final_differences(expected: Entries, found: Entries) -> Iterator[str]:
+    """Yield one sentence for each way in which a final state does not meet an expectation."""
+    required = [entry for entry in expected if entry[1] != OPTIONAL]
+    optional = [name for name, content in expected if content == OPTIONAL]
+    pairs, missing, extra = _pair(required, found, _entry_distance)
+    lines = [f"{name} is missing, but exists in a fault-free run" for name, _ in missing]
+    lines += [
+        f"{name} exists, but does not in a fault-free run"
+        for name, _ in extra
+        if not any(fnmatchcase(name, pattern) for pattern in optional)
+    ]
+    for (_, wanted), (name, content) in pairs:
+        for path, one, other in _differences(wanted, content):
+            if _is_secret(name) and path.startswith("data"):
+                lines.append(f"{name}: {path} differs from a fault-free run")
+            elif path == "being deleted" and other:
+                lines.append(f"{name} is still being deleted, but is not in a fault-free run")
+            else:
+                lines.append(f"{name}: {path} is {_show(other)} instead of {_show(one)}")
+    yield from sorted(lines)
+
+
+def _show(value: Any) -> str:
+    if value is None:
+        return "unset"
+    return "set" if value == ANY else repr(value)
+
+
+def _is_secret(name: str) -> bool:
+    return name.startswith("Secret ")
+
+
+def _differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
+    """Yield the path, the expected value and the actual value of each difference."""
+    if expected in (OPTIONAL, found) or (expected == ANY and found is not None):
+        return
+    if isinstance(expected, dict) and isinstance(found, dict | None):
+        present = found or {}
+        for key in sorted({*expected, *(() if OTHER_KEYS in expected else present)}):
+            inner = f"{path}.{key}" if path else key
+            yield from _differences(expected.get(key), present.get(key), inner)
+    elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
+        pairs, _, _ = _pair(expected, found, _distance)
+        for one, other in pairs:
+            yield from _differences(one, other, f"{path}[{found.index(other)}]")
+    else:
+        yield path, expected, found
+
+
+def _distance(expected: Any, found: Any) -> int:
+    return sum(1 for _ in _differences(expected, found))
+
+
+def _entry_distance(expected: Sequence[Any], found: Sequence[Any]) -> int | None:
+    return _distance(expected[1], found[1]) if fnmatchcase(found[0], expected[0]) else None
+
+
+def _pair(
+    left: Sequence[Any], right: Sequence[Any], distance: Callable[[Any, Any], int | None]
+) -> tuple[list[tuple[Any, Any]], list[Any], list[Any]]:
+    """Pair up items. Return the pairs, and the items of each side that are left over.
+
+    As many pairs as possible have distance 0 (a maximum bipartite matching). The closest of the
+    other items follow. A distance of None rules a pair out.
+    """
+    costs = {
+        (i, j): cost
+        for i, one in enumerate(left)
+        for j, other in enumerate(right)
+        if (cost := distance(one, other)) is not None
+    }
+    partner: dict[int, int] = {}
+
+    def augment(i: int, visited: set[int]) -> bool:
+        for j in range(len(right)):
+            if costs.get((i, j)) == 0 and j not in visited:
+                visited.add(j)
+                if j not in partner or augment(partner[j], visited):
+                    partner[j] = i
+                    return True
+        return False
+
+    unpaired = {i for i in range(len(left)) if not augment(i, set())}
+    for i, j in sorted(costs, key=costs.__getitem__):
+        if i in unpaired and j not in partner:
+            partner[j] = i
+            unpaired.remove(i)
+    return (
+        [(left[i], right[j]) for j, i in sorted(partner.items())],
+        [left[i] for i in sorted(unpaired)],
+        [other for j, other in enumerate(right) if j not in partner],
+    )
+
+
+# -- Expectations ---------------------------------------------------------------------------------
+
+
+def generalize(expected: Entries, found: Entries) -> Entries:
+    """Widen an expectation so that the final state of another fault-free run meets it too."""
+
+    def distance_within_kind(one: Sequence[Any], other: Sequence[Any]) -> int | None:
+        if one[0].partition(" ")[0] != other[0].partition(" ")[0]:
+            return None
+        return 1 + _distance(one[1], other[1]) + len(one[0]) - len(_shared_prefix(one[0], other[0]))
+
+    same, missing, extra = _pair(expected, found, _entry_distance)
+    renamed, missing, extra = _pair(missing, extra, distance_within_kind)
+    return [
+        *([one[0], _widen(one[1], other[1])] for one, other in same),
+        *([_name_pattern(a[0], b[0]), _widen(a[1], b[1])] for a, b in renamed),
+        *([re.sub(r"[a-z]*\d[a-z\d]*$", "*", name), OPTIONAL] for name, _ in (*missing, *extra)),
+    ]
+
+
+def generalize_status(expected: Entries, found: Entries) -> Entries:
+    """Like :func:`generalize`, but widen only the status of custom resources."""
+    pairs, unpaired, _ = _pair(expected, found, _entry_distance)
+    return unpaired + [
+        [name, {**one, "status": _widen(one["status"], other.get("status"))}]
+        if isinstance(one, dict) and "status" in one
+        else [name, one]
+        for (name, one), (_, other) in pairs
+    ]
+
+
+def _shared_prefix(one: str, other: str) -> str:
+    pairs = takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))
+    return "".join(letter for letter, _ in pairs)
+
+
+def _name_pattern(one: str, other: str) -> str:
+    """Return the leading words that two names share, followed by ``*``."""
+    return re.sub(r"[a-z\d]*$", "", _shared_prefix(one, other), count=1) + "*"
+
+
+def _widen(expected: Any, found: Any) -> Any:
+    if not _distance(expected, found):
+        return expected
+    if isinstance(expected, dict) and isinstance(found, dict):
+        widened = {key: _widen(expected.get(key), found.get(key)) for key in {**expected, **found}}
+        has_random_keys = expected.keys() - found.keys() and found.keys() - expected.keys()
+        return {**widened, OTHER_KEYS: OPTIONAL} if has_random_keys else widened
+    if isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
+        return [_widen(*pair) for pair in _pair(expected, found, _distance)[0]]
+    return OPTIONAL if expected is None or found is None else ANY
+
+
+def conceal_secrets(expected: Entries, found: Entries) -> Entries:
+    """Return an expectation without Secret values, which gives the same verdict on ``found``.
+
+    A trace stores the expectation, and must not contain the values.
+    """
+
+    def conceal(name: str, content: Any, actual: Mapping[str, Any]) -> list[Any]:
+        if not (_is_secret(name) and isinstance(content, dict)):
+            return [name, content]
+        if not isinstance(data := content.get("data"), dict):
+            return [name, content]
+        values = actual.get("data") or {}
+        hidden = {
+            key: value
+            if value in (ANY, OPTIONAL)
+            else ANY
+            if values.get(key) == value
+            else CONCEALED
+            for key, value in data.items()
+        }
+        return [name, {**content, "data": hidden}]
+
+    pairs, unpaired, _ = _pair(expected, found, _entry_distance)
+    return [conceal(one[0], one[1], other[1]) for one, other in pairs] + [
+        conceal(name, content, {}) for name, content in unpaired
+    ]

@@ -1,0 +1,310 @@
+"""The cluster of one operator run: applies request faults, keeps the records, and judges the end.
+
+It is a :class:`Session`, as in ``wavetank serve``, so every run is a trace. It has no connections
+and schedules nothing, so it serves an operator on simulated time and one in a real process alike.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from functools import lru_cache
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.served.final_state import IGNORED_KINDS, Entries, final_state, object_name
+from wavetank.invariants.served.operators import (
+    CreatedByUid,
+    record_creation,
+    summarize_operator_objects,
+)
+from wavetank.model.api.rows import Kind
+from wavetank.model.apiserver.rendering import HttpResponse
+from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.failures import HealNode
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.operators import OPERATOR, USER, LeaveAlone
+from wavetank.model.cluster.servers import RestartServer
+from wavetank.model.cluster.work import Restart
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import Same
+from wavetank.operators.request_text import (
+    changed_fields,
+    describe_changes,
+    describe_write,
+    is_kopf_state,
+)
+from wavetank.operators.user_operations import MERGE_PATCH, UserOperation
+from wavetank.runs.run import Run
+from wavetank.serve.cluster import with_faults
+from wavetank.serve.discovery import served_kinds
+from wavetank.serve.fault_schedule import (
+    READS,
+    WRITES,
+    FaultSchedule,
+    InjectedFault,
+    inapplicable_faults,
+)
+from wavetank.serve.faults import apply_fault, lagging_server, request_shape, touch_object
+from wavetank.serve.handler import (
+    IncomingRequest,
+    ServerResponse,
+    WatchStream,
+    error_response,
+    handle_request,
+)
+from wavetank.serve.session import SPARE_SERVER_LAGS, Session
+from wavetank.traces.record import build_trace
+from wavetank.traces.trace import Trace
+
+BUILTIN_INVARIANTS_PREFIX = "wavetank.invariants."
+"""Module prefix of the built-in invariants."""
+
+MIN_HEARTBEAT_INTERVAL_S = 0.9
+"""Status updates of one object that are this far apart come from a timer, not from a hot loop."""
+
+
+@lru_cache(maxsize=8)
+def _with_spare_servers(config: Same[Any]) -> Any:
+    """Return the same object for each run, so that the initial state is built only once."""
+    return with_faults(config.it, spare=len(SPARE_SERVER_LAGS))
+
+
+class OperatorCluster:
+    """The cluster side of one operator run.
+
+    ``clock`` returns the seconds since the start of the run. The operator has converged if it has
+    not written in the last ``quiet_period`` seconds of the run.
+
+    - ``session``: the simulated cluster.
+    - ``log``: every request with its response code, and every watch delivery.
+    - ``story``: timestamped events for the report.
+    - ``made``: the objects that the operator has created.
+    - ``changed``: the names of other objects that it has updated.
+    - ``writes``: the times of its effective writes, except periodic status updates.
+    - ``errors``: the exceptions that it logged.
+    - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
+      attempt.
+    - ``is_cut_short``: whether the run was stopped before its end, which then cannot be compared.
+    - ``selected``: the names of the invariants that count, or None for all.
+    """
+
+    def __init__(
+        self, config: Any, fate: FaultSchedule, clock: Callable[[], float], quiet_period: float
+    ) -> None:
+        self.fate, self.clock, self.quiet_period = fate, clock, quiet_period
+        self.session = Session(_with_spare_servers(Same(config)))
+        self.session.alter = self._altered
+        self.log: list[str] = []
+        self.story: list[tuple[float, str]] = []
+        self.made: CreatedByUid = FrozenMap()
+        self.changed: set[str] = set()
+        self.writes: list[float] = []
+        self.errors: list[str] = []
+        self.refused: dict[str, float] = {}
+        self.is_cut_short = False
+        self.selected: Collection[str] | None = None
+        self._ended: float | None = None
+        self._updated: dict[str, float] = {}
+        self._known: tuple[Any, dict[str, Kind]] | None = None
+        self._odd: InjectedFault | None = None
+        self._server = ""
+        self.session.settle()
+
+    # -- The operator's requests ------------------------------------------------------------------
+
+    def respond(
+        self, request: IncomingRequest
+    ) -> tuple[ServerResponse | WatchStream, InjectedFault | None]:
+        """Handle a request of the operator. Return the response and the injected fault, if any.
+
+        The caller delays the response for ``slow``, and kills the operator instead of responding
+        for ``killed`` and ``elsewhere``. All other faults have been applied.
+        """
+        path = request.target.partition("?")[0]
+        is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
+        request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
+        shape, fault = request_shape(request.method, request.target), None
+        if is_resource_path and "selfsubject" not in path:
+            sort = READS if request.method in ("GET", "HEAD") else WRITES
+            fault = self.fate.of(sort, shape, tuple(inapplicable_faults(shape)))
+        self._odd = fault
+        if fault is not None and fault.what == "conflict":
+            touch_object(self.session, path)
+            self._odd = None  # the API server decides whether the request conflicts
+        self.session.seen = ()
+        try:
+            answer = handle_request(self.session, request)
+        except Exception as error:
+            answer = error_response(
+                500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
+            )
+        self._note(request, answer, fault, self._record_writes())
+        if fault is not None and fault.what == "elsewhere":
+            self._server = lagging_server(fault.seconds)
+        return answer, fault
+
+    def _altered(self, call: Call) -> Call:
+        """Apply the current fault and the choice of API server to a request from the operator."""
+        if call.client != OPERATOR:
+            return call
+        return apply_fault(evolve(call, server=self._server), self._odd)
+
+    def _record_writes(self) -> str:
+        """Record the effects of the last request. Return a description of what it updated."""
+        now, description = self.clock(), ""
+        for event in self.session.seen:
+            if not isinstance(event, ApiEvent) or event.by != OPERATOR:
+                continue
+            self.made = record_creation(self.made, event)
+            if event.kind in IGNORED_KINDS:
+                continue
+            is_heartbeat = False
+            if event.verb == "updated":
+                changes = changed_fields(event.before, event.obj)
+                description = describe_changes(event.kind, changes)
+                is_status = all(
+                    p.startswith("status.") and not is_kopf_state(p) for p, *_ in changes
+                )
+                if is_status:
+                    last, self._updated[event.uid] = self._updated.get(event.uid, now), now
+                    is_heartbeat = now - last >= MIN_HEARTBEAT_INTERVAL_S
+                elif event.uid not in self.made and not event.obj.metadata.generate_name:
+                    self.changed.add(object_name(event.obj))
+            if not is_heartbeat:
+                self.writes.append(now)
+        return description
+
+    def _rows(self) -> dict[str, Kind]:
+        definitions = self.session.definitions()
+        if self._known is None or self._known[0] != definitions:
+            self._known = definitions, {row.plural: row for row in served_kinds(definitions)}
+        return self._known[1]
+
+    def _note(
+        self,
+        request: IncomingRequest,
+        answer: ServerResponse | WatchStream,
+        fault: InjectedFault | None,
+        changes: str,
+    ) -> None:
+        body = request.body.decode("utf-8", "replace")
+        code = answer.code if isinstance(answer, ServerResponse) else "watch"
+        self.log.append(f"{self.clock():.3f} {request.method} {request.target} {body} -> {code}")
+        description = describe_write(request, code, self._rows()) if isinstance(code, int) else None
+        if description is not None and (fault or not description.startswith("creates Event ")):
+            self.tell(f"the operator {description}{f': {changes}' if changes else ''}")
+        if fault is not None:
+            self.tell(
+                f"  ! {fault.sentence() if description is None else f'this request {fault.said}'}"
+            )
+
+    # -- Other events -----------------------------------------------------------------------------
+
+    def tell(self, words: str) -> None:
+        """Add a timestamped event to the report."""
+        self.story.append((self.clock(), words))
+
+    def note_error(self, error: str) -> None:
+        """Record an exception of the operator."""
+        self.errors.append(error)
+        self.tell(f"the operator raises {error}")
+
+    def note_refusal(self, attempt: str) -> None:
+        """Record that the operator was kept from reaching something: ``connect to db:5432``."""
+        if attempt not in self.refused:
+            self.tell(f"the operator tries to {attempt}, which is blocked")
+        self.refused[attempt] = self.clock()
+
+    def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
+        """Send a user's request. Return whether it conflicts, so that the user must try again."""
+        kind = MERGE_PATCH if operation.method == "PATCH" else "application/json"
+        answer = self.session.call(
+            Call(USER, operation.method, operation.path, content_type=kind, body=operation.body)
+        )
+        self.log.append(f"{self.clock():.3f} the user {operation.words}")
+        code = answer.code if isinstance(answer, HttpResponse) else 200
+        if not is_retry or code != 409:
+            failure = f" and gets HTTP {code}" if code >= 400 else ""
+            self.tell(f"a user {operation.words}{failure}{', and retries' * (code == 409)}")
+        return code == 409
+
+    # -- End of the run ---------------------------------------------------------------------------
+
+    def end_faults(self) -> None:
+        """Stop injecting faults, heal the nodes, and restart crashed components."""
+        self.fate.is_over, self.session.lags = True, False
+        plane = self.session.plane
+        for action in (
+            *map(HealNode, plane.cut),
+            *map(RestartServer, plane.servers),
+            *map(Restart, plane.names),
+        ):
+            self.session.take(action)
+
+    def finish(self) -> None:
+        """Record that the run ends now."""
+        self._ended = self.clock()
+
+    def _is_recent(self, when: float) -> bool:
+        return when > (self.clock() if self._ended is None else self._ended) - self.quiet_period
+
+    @property
+    def recent_writes(self) -> int:
+        """The number of writes in the last quiet period; 0 if the operator has converged."""
+        return sum(map(self._is_recent, self.writes))
+
+    @property
+    def is_blocked(self) -> bool:
+        """Whether the operator was still trying to reach something else when the run ended."""
+        return any(map(self._is_recent, self.refused.values()))
+
+    def final_state(self, also: Collection[str] | None = None) -> Entries:
+        """Return the custom resources, the operator's objects, and those named in ``also``.
+
+        By default these are the objects that the operator has updated.
+        """
+        return final_state(self.session.plane, self.made, self.changed if also is None else also)
+
+    def present(self) -> dict[str, Any]:
+        """Return the operator's objects that currently exist."""
+        return summarize_operator_objects(self.session.plane, self.made)
+
+    def judge(self, undisturbed: str) -> None:
+        """Check the final state against ``undisturbed``, an expectation as JSON ("" for none).
+
+        The user's own ``eventually`` invariants must also be satisfied by now.
+        """
+        run = self.session.run
+        run.step(LeaveAlone(int(self.quiet_period), self.recent_writes, undisturbed))
+        run.findings += tuple(
+            Finding(each.invariant, each.missing)
+            for each in run.checker.reached(run.world, run.readings)
+            if each.missing
+            and not each.invariant.check.__module__.startswith(BUILTIN_INVARIANTS_PREFIX)
+        )
+
+    @property
+    def broken(self) -> tuple[str, ...]:
+        """The names of the invariants violated during the run or in its final state."""
+        ended = (each.invariant.name for each in self.session.run.findings)
+        names = (*(each.trace.invariant for each in self.session.broken), *ended)
+        return tuple(name for name in names if self.selected is None or name in self.selected)
+
+    def evidence(self, invariant: str) -> tuple[str, ...]:
+        """Return the evidence for the violation of ``invariant``."""
+        for each in self.session.broken:
+            if each.trace.invariant == invariant:
+                return each.trace.evidence
+        found = self.session.run.findings
+        return next(each.evidence for each in found if each.invariant.name == invariant)
+
+    def trace(self, invariant: str) -> Trace:
+        """Return the trace up to the violation of ``invariant``."""
+        for each in self.session.broken:
+            if each.trace.invariant == invariant:
+                return each.trace
+        run = Run.resume(self.session.run)
+        run.findings = tuple(each for each in run.findings if each.invariant.name == invariant)
+        return build_trace(run, None, "operator", None)

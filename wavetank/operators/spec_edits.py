@@ -1,0 +1,108 @@
+"""Edits of the fields that a custom resource sets, as merge patches that its CRD accepts."""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.manifests.field_values import (
+    Path,
+    alternative_values,
+    field_name,
+    walk_fields,
+    with_value,
+)
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field
+from wavetank.model.api.wire import freeze, thaw
+from wavetank.model.apiserver.custom import custom_causes
+from wavetank.model.apiserver.terms import Terms
+
+MAX_EDITS = 24
+"""Maximum number of edits per resource."""
+
+_SIZE_FIELD = re.compile("(replicas?|size|count|instances|members|nodes|workers)$", re.I)
+_VERSION_FIELD = re.compile("(image|tag|version)$", re.I)
+_IDENTITY_FIELD = re.compile("(name|ref|selector|matchLabels|class)$", re.I)
+"""Strings in or below these fields refer to something else, or are usually immutable."""
+
+
+@frozen
+class SpecEdit:
+    """An edit: the ``field``, its new ``value``, and the merge ``patch`` that sets it.
+
+    ``is_guess``: whether the schema leaves open that the value makes sense.
+    """
+
+    field: str
+    value: Any
+    patch: Any
+    is_guess: bool
+
+
+def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdit]:
+    """Return edits of a resource: sizes first, then versions, then the shallowest other fields."""
+    definitions = (each for each in objects if isinstance(each, CustomResourceDefinition))
+    rows = {names: row for each in definitions for names, row in defined_kinds(each)}
+    row = rows.get((resource.api_version, resource.custom_kind))
+    root = row.schema.root if row and row.schema else NOTHING_SAID
+    content = {"spec": thaw(resource.spec), **thaw(resource.rest)}
+    names = {each.metadata.name for each in objects}
+
+    def edits_of(path: Path, value: Any, node: Node) -> Iterator[SpecEdit]:
+        for other in _other_values(path, value, node):
+            edited = with_value(content, root, path, other)
+            rest = {key: each for key, each in edited.items() if key != "spec"}
+            new = evolve(resource, spec=freeze(edited["spec"]), rest=freeze(rest))
+            if not custom_causes(new, resource, Terms(row=row)):
+                field = "".join(f"[{p}]" if isinstance(p, int) else f".{p}" for p in path)
+                is_known = "enum" in node or isinstance(value, bool) or _rank(path, value) == 0
+                yield SpecEdit(field[1:], other, _merge_patch(edited, path), not is_known)
+
+    fields = [
+        (path, value, node)
+        for key, part in content.items()
+        for path, value, node in walk_fields(part, of_field(root, key) or NOTHING_SAID, (key,))
+        if isinstance(value, int | float | str) and value not in names
+    ]
+    fields.sort(key=lambda each: (_rank(each[0], each[1]), len(each[0])))
+    return list(islice((edit for each in fields for edit in edits_of(*each)), MAX_EDITS))
+
+
+def _rank(path: Path, value: Any) -> int:
+    if type(value) is int and _SIZE_FIELD.search(field_name(path)):
+        return 0
+    return 1 if _VERSION_FIELD.search(field_name(path)) else 2
+
+
+def _other_values(path: Path, value: Any, node: Node) -> Iterator[Any]:
+    if isinstance(value, str) and "enum" not in node:
+        if any(isinstance(each, str) and _IDENTITY_FIELD.search(each) for each in path):
+            return
+        if (text := _decode_base64(value)) is not None:
+            yield b64encode(f"{text}2".encode()).decode()
+            return
+    others = alternative_values(value, node, field_name(path))
+    yield from islice(others, 2 if "enum" in node or _rank(path, value) == 0 else 1)
+
+
+def _decode_base64(value: str) -> str | None:
+    """Return the ASCII text that a string encodes, or None if it does not look like base64."""
+    try:
+        text = b64decode(value, validate=True).decode("ascii")
+    except ValueError:
+        return None
+    return text if text and text.strip().isprintable() else None
+
+
+def _merge_patch(data: Any, path: Path) -> Any:
+    """Return a merge patch with the value of ``data`` at ``path``. It replaces a list whole."""
+    if not path or isinstance(path[0], int):
+        return data
+    return {path[0]: _merge_patch(data[path[0]], path[1:])}
