@@ -67,6 +67,18 @@ KINDS = [
     "apiextensions/v1/CustomResourceDefinition",
     "admissionregistration/v1/MutatingWebhookConfiguration",
     "admissionregistration/v1/ValidatingWebhookConfiguration",
+    "admissionregistration/v1/ValidatingAdmissionPolicy",
+    "admissionregistration/v1/ValidatingAdmissionPolicyBinding",
+    "apiregistration/v1/APIService",
+    "certificates/v1/CertificateSigningRequest",
+    "core/v1/PodTemplate",
+    "flowcontrol/v1/FlowSchema",
+    "flowcontrol/v1/PriorityLevelConfiguration",
+    "networking/v1/ServiceCIDR",
+    "storage/v1/CSIDriver",
+    "storage/v1/CSIStorageCapacity",
+    "storage/v1/VolumeAttachment",
+    "storage/v1/VolumeAttributesClass",
 ]
 
 ENUMERATIONS = {

@@ -37,6 +37,9 @@ LEAVES = {
 }
 ALSO = [
     "authentication/v1/SelfSubjectReview",
+    "authentication/v1/TokenRequest",
+    "authentication/v1/TokenReview",
+    "authorization/v1/LocalSubjectAccessReview",
     "authorization/v1/SelfSubjectAccessReview",
     "authorization/v1/SelfSubjectRulesReview",
     "authorization/v1/SubjectAccessReview",
@@ -53,7 +56,7 @@ KINDS |= {10: "int32", 14: "number", 24: "string"}
 TAG = re.compile(r'protobuf:"[^,"]*,(\d+),[^"]*name=([^,"]+)')
 
 
-JSON_NAME = re.compile(r'json:"[^",]')
+JSON_NAME = re.compile(r'json:"([^",]+)')
 
 
 class Program:
@@ -128,14 +131,20 @@ class Program:
         return self.text(self.types + self.number(type + 40, 4))[0].rpartition(".")[2]
 
     def fields(self, type: int) -> Iterator[tuple[str, int, int, bool]]:
-        """Yield each protobuf field's name, number and type, and whether JSON inlines it."""
+        """Yield each protobuf field's JSON name, number and type, and whether JSON inlines it."""
         start, count = self.number(type + 56), self.number(type + 64)
         for at in range(start, start + 24 * count, 24):
             tag = self.text(self.number(at))[1]
             found = TAG.search(tag)
             if found is not None:
-                is_inline = 'json:"' in tag and not JSON_NAME.search(tag)
-                yield found[2], int(found[1]), self.number(at + 8), is_inline
+                in_json = JSON_NAME.search(tag)
+                is_inline = 'json:"' in tag and in_json is None
+                yield (
+                    (in_json[1] if in_json else found[2]),
+                    int(found[1]),
+                    self.number(at + 8),
+                    is_inline,
+                )
 
     def described(self, type: int) -> str:
         """Format a type in the notation of the schema tables."""
@@ -188,7 +197,8 @@ def main() -> None:
     available = structs(program)
     from wavetank.model.api.rows import ROWS
 
-    pending = [openapi.struct_of(row.api_version, row.kind) or "" for row in ROWS] + ALSO
+    served = ((version, row.kind) for row in ROWS for version in (row.api_version, *row.served))
+    pending = [openapi.struct_of(*each) or "" for each in served] + ALSO
     lines: dict[str, str] = {}
     while pending:
         name = pending.pop()

@@ -159,6 +159,11 @@ DEFAULTS: Mapping[str, _Defaults] = {
     "admissionregistration/v1/MutatingWebhook": _HOOK.set("reinvocationPolicy", "Never"),
     "admissionregistration/v1/RuleWithOperations": FrozenMap({"scope": "*"}),
     "admissionregistration/v1/ServiceReference": FrozenMap({"port": 443}),
+    "admissionregistration/v1/NamedRuleWithOperations": FrozenMap({"scope": "*"}),
+    "admissionregistration/v1/MatchResources": _HOOK.discard("failurePolicy").discard(
+        "timeoutSeconds"
+    ),
+    "apiregistration/v1/ServiceReference": FrozenMap({"port": 443}),
 }
 """Defaults by struct: the values of omitted fields, or a function that fills them in."""
 

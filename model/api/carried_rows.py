@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from attrs import fields_dict
+
 from wavetank.model.api import (
     access,
     defaults,
@@ -14,9 +16,10 @@ from wavetank.model.api import (
     endpoints,
     network_policy,
     runtime_class,
+    stored_kinds,
     workload_validation,
 )
-from wavetank.model.api.kind import row
+from wavetank.model.api.kind import Kind, row
 from wavetank.model.api.storage import CSINode
 from wavetank.model.api.validation import Rule, nothing, path_segment_name
 from wavetank.model.api.workloads import ReplicationController
@@ -26,6 +29,77 @@ _DEVICE_ROWS: tuple[tuple[str, Any, Rule], ...] = (
     ("resourceclaims", devices.ResourceClaim, devices.claim_is_good),
     ("resourceclaimtemplates", devices.ResourceClaimTemplate, devices.claim_is_good),
     ("resourceslices", devices.ResourceSlice, devices.slice_is_good),
+)
+
+
+def _stored(group: str, plural: str, cls: Any, short_names: str = "", **others: Any) -> Kind:
+    """Return the table entry of a kind in ``stored_kinds``."""
+    settings: dict[str, Any] = {
+        "subresources": "status" * ("status" in fields_dict(cls)),
+        "defaults": stored_kinds.with_spec_defaults,
+        "validate": stored_kinds.stored_object,
+        "validate_change": stored_kinds.stored_object_change,
+        "namespaced": cls.kind in stored_kinds.NAMESPACED_STORED_KINDS,
+    }
+    return row(group and f"{group}.k8s.io", plural, cls, short_names, **settings | others)
+
+
+_POLICY: dict[str, Any] = {"has_generation": True, "conditional": True}
+_STORAGE: dict[str, Any] = {"returns_deleted": True, "conditional": True}
+
+_STORED = (
+    _stored(
+        "",
+        "podtemplates",
+        stored_kinds.StoredPodTemplate,
+        has_generation=True,
+        returns_deleted=True,
+    ),
+    _stored("storage", "csidrivers", stored_kinds.CSIDriver, **_STORAGE),
+    _stored("storage", "csistoragecapacities", stored_kinds.CSIStorageCapacity, conditional=True),
+    _stored("storage", "volumeattachments", stored_kinds.VolumeAttachment, **_STORAGE),
+    _stored(
+        "storage",
+        "volumeattributesclasses",
+        stored_kinds.VolumeAttributesClass,
+        "vac",
+        returns_deleted=True,
+    ),
+    _stored("networking", "servicecidrs", stored_kinds.ServiceCIDR),
+    _stored(
+        "certificates",
+        "certificatesigningrequests",
+        stored_kinds.CertificateSigningRequest,
+        "csr",
+        subresources="status approval",
+        validate_name=path_segment_name,
+    ),
+    _stored(
+        "admissionregistration",
+        "validatingadmissionpolicies",
+        stored_kinds.ValidatingAdmissionPolicy,
+        **_POLICY,
+    ),
+    _stored(
+        "admissionregistration",
+        "validatingadmissionpolicybindings",
+        stored_kinds.ValidatingAdmissionPolicyBinding,
+        **_POLICY,
+    ),
+    _stored(
+        "apiregistration",
+        "apiservices",
+        stored_kinds.APIService,
+        validate_name=path_segment_name,
+        conditional=True,
+    ),
+    _stored("flowcontrol.apiserver", "flowschemas", stored_kinds.FlowSchema, **_POLICY),
+    _stored(
+        "flowcontrol.apiserver",
+        "prioritylevelconfigurations",
+        stored_kinds.PriorityLevelConfiguration,
+        **_POLICY,
+    ),
 )
 
 CARRIED = (
@@ -144,5 +218,6 @@ CARRIED = (
         )
         for plural, cls, validate in _DEVICE_ROWS
     ),
+    *_STORED,
 )
 """One table entry per kind."""

@@ -114,4 +114,6 @@ def route_of(place: Place, row: Kind) -> Route | None:
         return None
     if subresource and subresource not in row.subresources:
         return None
+    if subresource == "approval":  # of a CertificateSigningRequest: it writes status conditions
+        subresource = "status"
     return Route(row, place.api_version, namespace, name, subresource)

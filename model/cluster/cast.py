@@ -21,6 +21,9 @@ REPLICA = "#"
 KUBELET = "kubelet-"
 """Prefix of a kubelet's process name. The rest of the name is its node."""
 
+KUBELETS = "kubelet"
+"""The name under which a configuration disables all kubelets."""
+
 
 OnNodes = Mapping[str, Callable[[NodeName], Controller]]
 """Factories for the controllers that run on each node, by process name prefix."""

@@ -165,6 +165,8 @@ class KubeConfig:
     - ``quorums``: by image, how many pods must run and find each other before one becomes ready.
     - ``counts_devices``: the scheduler counts the devices that pods claim even if the initial
       objects include no DRA object, because clients may create them.
+    - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
+      fields select them. ``kubelet`` records that the cluster has no simulated nodes.
     """
 
     nodes: tuple[Node, ...] = (
@@ -210,3 +212,4 @@ class KubeConfig:
     extra_controllers: tuple[str, ...] = ()
     quorums: FrozenMap[str, int] = FrozenMap()
     counts_devices: bool = False
+    disabled_controllers: tuple[str, ...] = ()

@@ -16,6 +16,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.api.times import parse_time
 from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_server
 from wavetank.model.apiserver.atomic import Handled, handle, to_the_end
@@ -94,7 +95,8 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
     kinds = {obj.kind for obj in (*config.objects, *config.edits)}
     further = (*NAMES[1 : len(config.schedulers)], *config.extra_controllers)
     for name in cast.playing(config.controllers, config.controller_replicas, kinds, further):
-        plane = _add_process(plane, cast, name, kinds)
+        if component_of(name) not in config.disabled_controllers:
+            plane = _add_process(plane, cast, name, kinds)
     for node in config.nodes:
         plane = add_node(plane, cast, node)
     return plane
@@ -145,6 +147,8 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
         return binds_claims(config)
     if stream in DEVICE_KINDS:
         return config.counts_devices or any(kind in DEVICE_KINDS for kind in kinds)
+    if stream in NAMESPACED_STORED_KINDS:  # only the namespace controller needs them
+        return config.counts_devices or stream in kinds
     if stream in OF_SPREADING:
         return bool(config.schedulers)
     if stream == "Namespace" and any(each.kind == stream for each in config.patches):

@@ -17,6 +17,7 @@ from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
 from wavetank.model.apiserver.transaction import Mint
 from wavetank.model.client.controller import Controller, WatchEvent
@@ -69,7 +70,7 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
         return listed(kind).of_node(node)
 
     machines = _machines(config, listed(Pod.kind), now)
-    playing = cast.playing(config.controllers)
+    playing = [n for n in cast.playing(config.controllers) if n not in config.disabled_controllers]
     processes = {name: _process(cast[name], config) for name in playing}
     for node, machine in machines.items():
         name = kubelet_of(node)
@@ -77,6 +78,7 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
     streams = [(n, each) for n in processes for each in (*cast[n].watches, *cast[n].may_watch)]
     if not any(map(listed, DEVICE_KINDS)):
         streams = [each for each in streams if each[1] not in DEVICE_KINDS]
+    streams = [e for e in streams if e[1] not in NAMESPACED_STORED_KINDS or listed(e[1])]
     informers: dict[str, dict[ProcessName, Informer]] = {}
     for name, stream in streams:
         objects = listed(stream)

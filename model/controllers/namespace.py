@@ -21,6 +21,7 @@ from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.rows import ROWS
+from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.apiserver.requests import Delete, Finalize, Get, List, Response, UpdateStatus
 from wavetank.model.client.asks import (
     Ask,
@@ -50,10 +51,13 @@ ALL_IS_WELL = {
 }
 """Condition types of a terminating namespace, each with its reason when False."""
 
+RARE_KINDS = (*CLAIM_KINDS, *NAMESPACED_STORED_KINDS)
+"""Namespaced kinds that are listed only in clusters that can have such objects."""
+
 
 def kinds_in_namespaces(view: View) -> Iterator[str]:
-    """Yield all namespaced kinds, including custom ones. DRA's kinds count only if watched."""
-    absent = set(CLAIM_KINDS).difference(view.kinds)
+    """Yield all namespaced kinds, including custom ones. Rare kinds count only if watched."""
+    absent = set(RARE_KINDS).difference(view.kinds)
     yield from (row.name for row in ROWS if row.namespaced and row.name not in absent)
     for definition in view.list(CustomResourceDefinition):
         yield from (row.name for _, row in defined_kinds(definition) if row.namespaced)
@@ -161,5 +165,5 @@ NAMESPACES = Controller(
     reconcile=reconcile,
     keys=_keys,
     for_kinds=(Namespace.kind,),
-    may_watch=CLAIM_KINDS,
+    may_watch=RARE_KINDS,
 )

@@ -74,6 +74,14 @@ def add_to(commands: Any) -> None:
         "--port", type=int, default=0, metavar="N", help="Listen on this port (default: a free one)"
     )
     add(
+        "--controllers",
+        default="*",
+        metavar="NAME,...",
+        help="Run these built-in controllers, in the syntax of kube-controller-manager: '*,-job' "
+        "runs all but one. Also accepts scheduler and kubelet. none serves a bare API server "
+        "without nodes (default: *)",
+    )
+    add(
         "--faults",
         metavar="FAULT,...",
         help="Inject these faults at random: all, none, or a list such as lost,conflict "
@@ -141,6 +149,7 @@ def run(options: argparse.Namespace) -> int:
         port=options.port,
         save=folder,
         on_broken=tell,
+        controllers=options.controllers,
     ) as cluster:
         code, is_interrupted = 0, False
         if options.after_dashes:
@@ -157,7 +166,7 @@ def run(options: argparse.Namespace) -> int:
             cluster.record(options.record)
         cluster.rest()
         broken = cluster.broken
-        steps = cluster.steps
+        steps, unchecked = cluster.steps, len(cluster.unchecked)
         differences = (
             ()
             if session is None
@@ -169,7 +178,8 @@ def run(options: argparse.Namespace) -> int:
     failure = f"{options.after_dashes[0]} failed with exit code {code}; " if code else ""
     if is_interrupted:
         failure, code = "interrupted; ", 130 if code and not broken else 0
-    warn(f"{failure}{found} in {format_count(steps, 'step')}")
+    skipped = f"; {format_count(unchecked, 'invariant')} not checked, as controllers are off"
+    warn(f"{failure}{found} in {format_count(steps, 'step')}{skipped if unchecked else ''}")
     return code or (1 if broken else 3 if differences else 0)
 
 

@@ -26,6 +26,7 @@ from wavetank.model.cluster.clients import Call, watches_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.report.output_file import write_atomically
+from wavetank.serve.controller_selection import with_controllers
 from wavetank.serve.fault_schedule import FaultSchedule
 from wavetank.serve.faults import FaultOptions
 from wavetank.serve.recorded_session import requests_of
@@ -115,6 +116,11 @@ class Cluster:
         return tuple(self._door.session.broken)
 
     @property
+    def unchecked(self) -> tuple[str, ...]:
+        """The names of the invariants that are left out because a component is switched off."""
+        return self._door.session.unchecked
+
+    @property
     def steps(self) -> int:
         """The number of actions so far."""
         return len(self._door.session.run.actions)
@@ -181,6 +187,7 @@ def serving(
     port: int = 0,
     save: Path | None = None,
     on_broken: Callable[[SessionViolation], None] = lambda broken: None,
+    controllers: str = "*",
 ) -> Iterator[Cluster]:
     """Serve a cluster for the duration of a ``with`` block.
 
@@ -190,11 +197,13 @@ def serving(
     - ``faults``: the faults to inject, a seed for random faults, or None for no faults.
     - ``port``: the port to listen on, or 0 for any free port.
     - ``save``: the directory for the traces of violations, or None not to save them.
+    - ``controllers``: the built-in components to run, such as ``*,-scheduler`` or ``none``.
 
     Raises ``BadInput`` for invalid arguments.
     """
     pace = TimeMode.parse(time)
     config = evolve(config or load_cluster_config(paths), counts_devices=True)
+    config = with_controllers(config, controllers)
     if pace.is_real and not config.begins:
         config = evolve(config, begins=format_time(int(now())))
     chosen = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)

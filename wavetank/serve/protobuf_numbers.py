@@ -8,14 +8,28 @@ into its parent; and by ``:type`` if the OpenAPI tables do not give that type.
 # ruff: noqa: E501
 
 NUMBERS = """\
+admissionregistration/v1/AuditAnnotation key=1 valueExpression=2
+admissionregistration/v1/ExpressionWarning fieldRef=2 warning=3
 admissionregistration/v1/MatchCondition name=1 expression=2
+admissionregistration/v1/MatchResources namespaceSelector=1* objectSelector=2* resourceRules=3 excludeResourceRules=4 matchPolicy=7*
 admissionregistration/v1/MutatingWebhook name=1 clientConfig=2 rules=3 failurePolicy=4* matchPolicy=9* namespaceSelector=5* objectSelector=11* sideEffects=6* timeoutSeconds=7* admissionReviewVersions=8 reinvocationPolicy=10* matchConditions=12
-admissionregistration/v1/MutatingWebhookConfiguration metadata=1 Webhooks=2:[]admissionregistration/v1/MutatingWebhook
+admissionregistration/v1/MutatingWebhookConfiguration metadata=1 webhooks=2
+admissionregistration/v1/NamedRuleWithOperations resourceNames=1 ruleWithOperations=2+:admissionregistration/v1/RuleWithOperations
+admissionregistration/v1/ParamKind apiVersion=1 kind=2
+admissionregistration/v1/ParamRef name=1 namespace=2 selector=3* parameterNotFoundAction=4*
 admissionregistration/v1/Rule apiGroups=1:[]string apiVersions=2:[]string resources=3:[]string scope=4*:string
 admissionregistration/v1/RuleWithOperations operations=1 rule=2+:admissionregistration/v1/Rule
 admissionregistration/v1/ServiceReference namespace=1 name=2 path=3* port=4*
+admissionregistration/v1/TypeChecking expressionWarnings=1
+admissionregistration/v1/ValidatingAdmissionPolicy metadata=1 spec=2 status=3
+admissionregistration/v1/ValidatingAdmissionPolicyBinding metadata=1 spec=2
+admissionregistration/v1/ValidatingAdmissionPolicyBindingSpec policyName=1 paramRef=2* matchResources=3* validationActions=4
+admissionregistration/v1/ValidatingAdmissionPolicySpec paramKind=1* matchConstraints=2* validations=3 failurePolicy=4* auditAnnotations=5 matchConditions=6 variables=7
+admissionregistration/v1/ValidatingAdmissionPolicyStatus observedGeneration=1 typeChecking=2* conditions=3
 admissionregistration/v1/ValidatingWebhook name=1 clientConfig=2 rules=3 failurePolicy=4* matchPolicy=9* namespaceSelector=5* objectSelector=10* sideEffects=6* timeoutSeconds=7* admissionReviewVersions=8 matchConditions=11
-admissionregistration/v1/ValidatingWebhookConfiguration metadata=1 Webhooks=2:[]admissionregistration/v1/ValidatingWebhook
+admissionregistration/v1/ValidatingWebhookConfiguration metadata=1 webhooks=2
+admissionregistration/v1/Validation expression=1 message=2 reason=3* messageExpression=4
+admissionregistration/v1/Variable name=1 expression=2
 admissionregistration/v1/WebhookClientConfig url=3* service=1* caBundle=2
 apps/v1/ControllerRevision metadata=1 data=2 revision=3
 apps/v1/DaemonSet metadata=1 spec=2 status=3
@@ -42,11 +56,19 @@ apps/v1/StatefulSetPersistentVolumeClaimRetentionPolicy whenDeleted=1 whenScaled
 apps/v1/StatefulSetSpec replicas=1* selector=2* template=3 volumeClaimTemplates=4 serviceName=5 podManagementPolicy=6 updateStrategy=7 revisionHistoryLimit=8* minReadySeconds=9 persistentVolumeClaimRetentionPolicy=10* ordinals=11*
 apps/v1/StatefulSetStatus observedGeneration=1 replicas=2 readyReplicas=3 currentReplicas=4 updatedReplicas=5 currentRevision=6 updateRevision=7 collisionCount=9* conditions=10 availableReplicas=11
 apps/v1/StatefulSetUpdateStrategy type=1 rollingUpdate=2*
+authentication/v1/BoundObjectReference kind=1:string apiVersion=2:string name=3:string uid=4:string
 authentication/v1/SelfSubjectReview metadata=1:meta/v1/ObjectMeta status=2:authentication/v1/SelfSubjectReviewStatus
 authentication/v1/SelfSubjectReviewStatus userInfo=1:authentication/v1/UserInfo
+authentication/v1/TokenRequest metadata=1:meta/v1/ObjectMeta spec=2:authentication/v1/TokenRequestSpec status=3:authentication/v1/TokenRequestStatus
+authentication/v1/TokenRequestSpec audiences=1:[]string expirationSeconds=4*:int64 boundObjectRef=3*:authentication/v1/BoundObjectReference attestations=5:{}[]string
+authentication/v1/TokenRequestStatus token=1:string expirationTimestamp=2:time
+authentication/v1/TokenReview metadata=1:meta/v1/ObjectMeta spec=2:authentication/v1/TokenReviewSpec status=3:authentication/v1/TokenReviewStatus
+authentication/v1/TokenReviewSpec token=1:string audiences=2:[]string
+authentication/v1/TokenReviewStatus authenticated=1:bool user=2:authentication/v1/UserInfo audiences=4:[]string error=3:string
 authentication/v1/UserInfo username=1:string uid=2:string groups=3:[]string extra=4:{}[]string
 authorization/v1/FieldSelectorAttributes rawSelector=1:string requirements=2:[]meta/v1/FieldSelectorRequirement
 authorization/v1/LabelSelectorAttributes rawSelector=1:string requirements=2:[]meta/v1/LabelSelectorRequirement
+authorization/v1/LocalSubjectAccessReview metadata=1:meta/v1/ObjectMeta spec=2:authorization/v1/SubjectAccessReviewSpec status=3:authorization/v1/SubjectAccessReviewStatus
 authorization/v1/NonResourceAttributes path=1:string verb=2:string
 authorization/v1/NonResourceRule verbs=1:[]string nonResourceURLs=2:[]string
 authorization/v1/ResourceAttributes namespace=1:string verb=2:string group=3:string version=4:string resource=5:string subresource=6:string name=7:string fieldSelector=8*:authorization/v1/FieldSelectorAttributes labelSelector=9*:authorization/v1/LabelSelectorAttributes
@@ -59,6 +81,10 @@ authorization/v1/SubjectAccessReview metadata=1:meta/v1/ObjectMeta spec=2:author
 authorization/v1/SubjectAccessReviewSpec resourceAttributes=1*:authorization/v1/ResourceAttributes nonResourceAttributes=2*:authorization/v1/NonResourceAttributes user=3:string groups=4:[]string extra=5:{}[]string uid=6:string
 authorization/v1/SubjectAccessReviewStatus allowed=1:bool denied=4:bool reason=2:string evaluationError=3:string
 authorization/v1/SubjectRulesReviewStatus resourceRules=1:[]authorization/v1/ResourceRule nonResourceRules=2:[]authorization/v1/NonResourceRule incomplete=3:bool evaluationError=4:string
+autoscaling/v1/CrossVersionObjectReference kind=1 name=2 apiVersion=3
+autoscaling/v1/HorizontalPodAutoscaler metadata=1 spec=2 status=3
+autoscaling/v1/HorizontalPodAutoscalerSpec scaleTargetRef=1 minReplicas=2* maxReplicas=3 targetCPUUtilizationPercentage=4*
+autoscaling/v1/HorizontalPodAutoscalerStatus observedGeneration=1* lastScaleTime=2* currentReplicas=3 desiredReplicas=4 currentCPUUtilizationPercentage=5*
 autoscaling/v1/Scale metadata=1 spec=2 status=3
 autoscaling/v1/ScaleSpec replicas=1
 autoscaling/v1/ScaleStatus replicas=1 selector=2
@@ -101,6 +127,10 @@ batch/v1/PodFailurePolicyRule action=1 onExitCodes=2* onPodConditions=3
 batch/v1/SuccessPolicy rules=1
 batch/v1/SuccessPolicyRule succeededIndexes=1* succeededCount=2*
 batch/v1/UncountedTerminatedPods succeeded=1 failed=2
+certificates/v1/CertificateSigningRequest metadata=1 spec=2 status=3
+certificates/v1/CertificateSigningRequestCondition type=1 status=6 reason=2 message=3 lastUpdateTime=4 lastTransitionTime=5
+certificates/v1/CertificateSigningRequestSpec request=1 signerName=7 expirationSeconds=8* usages=5 username=2 uid=3 groups=4 extra=6
+certificates/v1/CertificateSigningRequestStatus conditions=1 certificate=2
 coordination/v1/Lease metadata=1 spec=2
 coordination/v1/LeaseSpec holderIdentity=1* leaseDurationSeconds=2* acquireTime=3* renewTime=4* leaseTransitions=5* strategy=6* preferredHolder=7*
 core/v1/AWSElasticBlockStoreVolumeSource volumeID=1 fsType=2 partition=3 readOnly=4
@@ -247,6 +277,7 @@ core/v1/PodSchedulingGroup podGroupName=1*
 core/v1/PodSecurityContext seLinuxOptions=1* windowsOptions=8* runAsUser=2* runAsGroup=6* runAsNonRoot=3* supplementalGroups=4 supplementalGroupsPolicy=12* fsGroup=5* sysctls=7 fsGroupChangePolicy=9* seccompProfile=10* appArmorProfile=11* seLinuxChangePolicy=13*
 core/v1/PodSpec volumes=1 initContainers=20 containers=2 ephemeralContainers=34 restartPolicy=3 terminationGracePeriodSeconds=4* activeDeadlineSeconds=5* dnsPolicy=6 nodeSelector=7 serviceAccountName=8 serviceAccount=9 automountServiceAccountToken=21* nodeName=10 hostNetwork=11 hostPID=12 hostIPC=13 shareProcessNamespace=27* securityContext=14* imagePullSecrets=15 hostname=16 subdomain=17 affinity=18* schedulerName=19 tolerations=22 hostAliases=23 priorityClassName=24 priority=25* dnsConfig=26* readinessGates=28 runtimeClassName=29* enableServiceLinks=30* preemptionPolicy=31* overhead=32 topologySpreadConstraints=33 setHostnameAsFQDN=35* os=36* hostUsers=37* schedulingGates=38 resourceClaims=39 resources=40* hostnameOverride=41* schedulingGroup=43* evictionResponders=44:[]core/v1/EvictionResponder
 core/v1/PodStatus observedGeneration=17 phase=1 conditions=2 message=3 reason=4 nominatedNodeName=11 hostIP=5 hostIPs=16 podIP=6 podIPs=12 startTime=7* initContainerStatuses=10 containerStatuses=8 qosClass=9 ephemeralContainerStatuses=13 resize=14 resourceClaimStatuses=15 extendedResourceClaimStatus=18* allocatedResources=19 resources=20* nodeAllocatableResourceClaimStatuses=21 volumeHealth=22:[]core/v1/PodVolumeHealth
+core/v1/PodTemplate metadata=1 template=2
 core/v1/PodTemplateSpec metadata=1 spec=2
 core/v1/PodVolumeHealth name=1:string healthConditions=2:[]core/v1/VolumeHealthCondition lastTransitionTime=3:time
 core/v1/PortStatus port=1 protocol=2 error=3*
@@ -323,6 +354,29 @@ discovery/v1/EndpointPort name=1* protocol=2* port=3* appProtocol=4*
 discovery/v1/EndpointSlice metadata=1 addressType=4 endpoints=2 ports=3
 discovery/v1/ForNode name=1
 discovery/v1/ForZone name=1
+events/v1/Event metadata=1 eventTime=2 series=3* reportingController=4 reportingInstance=5 action=6 reason=7 regarding=8 related=9* note=10 type=11 deprecatedSource=12 deprecatedFirstTimestamp=13 deprecatedLastTimestamp=14 deprecatedCount=15
+events/v1/EventSeries count=1 lastObservedTime=2
+flowcontrol/v1/ExemptPriorityLevelConfiguration nominalConcurrencyShares=1* lendablePercent=2*
+flowcontrol/v1/FlowDistinguisherMethod type=1
+flowcontrol/v1/FlowSchema metadata=1 spec=2 status=3
+flowcontrol/v1/FlowSchemaCondition type=1 status=2 lastTransitionTime=3 reason=4 message=5
+flowcontrol/v1/FlowSchemaSpec priorityLevelConfiguration=1 matchingPrecedence=2 distinguisherMethod=3* rules=4
+flowcontrol/v1/FlowSchemaStatus conditions=1
+flowcontrol/v1/GroupSubject name=1
+flowcontrol/v1/LimitResponse type=1 queuing=2*
+flowcontrol/v1/LimitedPriorityLevelConfiguration nominalConcurrencyShares=1* limitResponse=2 lendablePercent=3* borrowingLimitPercent=4*
+flowcontrol/v1/NonResourcePolicyRule verbs=1 nonResourceURLs=6
+flowcontrol/v1/PolicyRulesWithSubjects subjects=1 resourceRules=2 nonResourceRules=3
+flowcontrol/v1/PriorityLevelConfiguration metadata=1 spec=2 status=3
+flowcontrol/v1/PriorityLevelConfigurationCondition type=1 status=2 lastTransitionTime=3 reason=4 message=5
+flowcontrol/v1/PriorityLevelConfigurationReference name=1
+flowcontrol/v1/PriorityLevelConfigurationSpec type=1 limited=2* exempt=3*
+flowcontrol/v1/PriorityLevelConfigurationStatus conditions=1
+flowcontrol/v1/QueuingConfiguration queues=1 handSize=2 queueLengthLimit=3
+flowcontrol/v1/ResourcePolicyRule verbs=1 apiGroups=2 resources=3 clusterScope=4 namespaces=5
+flowcontrol/v1/ServiceAccountSubject namespace=1 name=2
+flowcontrol/v1/Subject kind=1 user=2* group=3* serviceAccount=4*
+flowcontrol/v1/UserSubject name=1
 meta/v1/Condition type=1 status=2 observedGeneration=3 lastTransitionTime=4 reason=5 message=6
 meta/v1/DeleteOptions gracePeriodSeconds=1*:int64 preconditions=2*:meta/v1/Preconditions orphanDependents=3*:bool propagationPolicy=4*:string dryRun=5:[]string ignoreStoreReadErrorWithClusterBreakingPotential=6*:bool
 meta/v1/FieldSelectorRequirement key=1:string operator=2:string values=3:[]string
@@ -340,7 +394,7 @@ networking/v1/IPBlock cidr=1 except=2
 networking/v1/Ingress metadata=1 spec=2 status=3
 networking/v1/IngressBackend service=4* resource=3*
 networking/v1/IngressClass metadata=1 spec=2
-networking/v1/IngressClassParametersReference aPIGroup=1*:string kind=2 name=3 scope=4* namespace=5*
+networking/v1/IngressClassParametersReference apiGroup=1* kind=2 name=3 scope=4* namespace=5*
 networking/v1/IngressClassSpec controller=1 parameters=2*
 networking/v1/IngressLoadBalancerIngress ip=1 hostname=2 ports=4
 networking/v1/IngressLoadBalancerStatus ingress=1
@@ -359,6 +413,9 @@ networking/v1/NetworkPolicyPort protocol=1* port=2* endPort=3*
 networking/v1/NetworkPolicySpec podSelector=1 ingress=2 egress=3 policyTypes=4
 networking/v1/ParentReference group=1 resource=2 namespace=3 name=4
 networking/v1/ServiceBackendPort name=1 number=2
+networking/v1/ServiceCIDR metadata=1 spec=2 status=3
+networking/v1/ServiceCIDRSpec cidrs=1
+networking/v1/ServiceCIDRStatus conditions=1
 node/v1/Overhead podFixed=1
 node/v1/RuntimeClass metadata=1 handler=2 overhead=3* scheduling=4*
 node/v1/Scheduling nodeSelector=1 tolerations=2
@@ -424,12 +481,22 @@ scheduling/v1alpha3/WorkloadPodGroupGangSchedulingPolicy minCount=1*:int32
 scheduling/v1alpha3/WorkloadPodGroupResourceClaim name=1:string resourceClaimName=2*:string resourceClaimTemplateName=3*:string
 scheduling/v1alpha3/WorkloadPodGroupSchedulingConstraints topology=1:[]scheduling/v1alpha3/TopologyConstraint
 scheduling/v1alpha3/WorkloadPodGroupSchedulingPolicy basic=1*:scheduling/v1alpha3/WorkloadPodGroupBasicSchedulingPolicy gang=2*:scheduling/v1alpha3/WorkloadPodGroupGangSchedulingPolicy
+storage/v1/CSIDriver metadata=1 spec=2
+storage/v1/CSIDriverSpec attachRequired=1* podInfoOnMount=2* volumeLifecycleModes=3 storageCapacity=4* fsGroupPolicy=5* tokenRequests=6 requiresRepublish=7* seLinuxMount=8* nodeAllocatableUpdatePeriodSeconds=9* serviceAccountTokenInSecrets=10* preventPodSchedulingIfMissing=11*
 storage/v1/CSINode metadata=1 spec=2 status=3:storage/v1/CSINodeStatus
 storage/v1/CSINodeDriver name=1 nodeID=2 topologyKeys=3 allocatable=4*
 storage/v1/CSINodeSpec drivers=1
 storage/v1/CSINodeStatus storageHealth=1:[]storage/v1/StorageHealth
+storage/v1/CSIStorageCapacity metadata=1 nodeTopology=2* storageClassName=3 capacity=4* maximumVolumeSize=5*
 storage/v1/StorageClass metadata=1 provisioner=2 parameters=3 reclaimPolicy=4* mountOptions=5 allowVolumeExpansion=6* volumeBindingMode=7* allowedTopologies=8
 storage/v1/StorageHealth name=1:string healthConditions=2:[]storage/v1/StorageHealthCondition
 storage/v1/StorageHealthCondition status=1:string reason=2:string message=3:string accessMode=4*:string volumeMode=5*:string lastTransitionTime=6:time
+storage/v1/TokenRequest audience=1 expirationSeconds=2*
+storage/v1/VolumeAttachment metadata=1 spec=2 status=3
+storage/v1/VolumeAttachmentSource persistentVolumeName=1* inlineVolumeSpec=2*
+storage/v1/VolumeAttachmentSpec attacher=1 source=2 nodeName=3
+storage/v1/VolumeAttachmentStatus attached=1 attachmentMetadata=2 attachError=3* detachError=4*
+storage/v1/VolumeAttributesClass metadata=1 driverName=2 parameters=3
+storage/v1/VolumeError time=1 message=2 errorCode=3*
 storage/v1/VolumeNodeResources count=1*
 """

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import asdict, evolve, field, frozen
 
 from wavetank.extensions import invariants_for, loaded_extensions
+from wavetank.invariants.applicability import applicable_to
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
@@ -144,6 +145,7 @@ class Session:
 
     - ``run``: the underlying run, with the current state.
     - ``broken``: the violations so far. ``on_broken`` is called with each as it occurs.
+    - ``unchecked``: the invariants that are left out because a component is switched off.
     - ``seen``: the observations made while the last request was handled.
     - ``alter``: a hook that may modify each request before it reaches the API server.
     - ``lags``: whether the spare API servers lag behind etcd.
@@ -162,7 +164,9 @@ class Session:
         on_broken: Callable[[SessionViolation], None] = lambda broken: None,
     ) -> None:
         layer = layer_named(self.LAYER)
-        checked = [each for each in invariants_for(layer) if each.kind is not Kind.SOMETIMES]
+        known = [each for each in invariants_for(layer) if each.kind is not Kind.SOMETIMES]
+        checked = applicable_to(known, config)
+        self.unchecked = tuple(each.name for each in known if each not in checked)
         self.run = _ObservedRun(layer, config, Checker.of(layer, checked))
         self.broken: list[SessionViolation] = []
         self.seen: tuple[Observation, ...] = ()

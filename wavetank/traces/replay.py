@@ -15,6 +15,7 @@ import attrs
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Anomaly, Defect
 from wavetank.extensions import invariants_for
+from wavetank.invariants.applicability import applicable_to
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
@@ -88,7 +89,9 @@ def _invariants_to_check(trace: Trace, layer: Layer[Any], *, only: bool) -> tupl
         return (refinement_invariant(trace.invariant),)
     is_own_check = trace.machine is not None and trace.machine.is_own_check
     known = () if is_own_check else invariants_for(layer, trace.defect or "")
-    return tuple(inv for inv in known if inv.name == trace.invariant) if only else known
+    if only:
+        return tuple(inv for inv in known if inv.name == trace.invariant)
+    return applicable_to(known, trace.config)
 
 
 def replay(trace: Trace) -> ReplayResult:

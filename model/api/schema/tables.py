@@ -8,13 +8,27 @@ One line per OpenAPI struct: its name, then its fields. ``openapi.py`` parses th
 RELEASE = "1.36"
 
 TABLES = """\
+admissionregistration/v1/AuditAnnotation key!:string valueExpression!:string
+admissionregistration/v1/ExpressionWarning fieldRef!:string warning!:string
 admissionregistration/v1/MatchCondition expression!:string name!:string
+admissionregistration/v1/MatchResources # excludeResourceRules:[]admissionregistration/v1/NamedRuleWithOperations matchPolicy:string namespaceSelector:meta/v1/LabelSelector objectSelector:meta/v1/LabelSelector resourceRules:[]admissionregistration/v1/NamedRuleWithOperations
 admissionregistration/v1/MutatingWebhook admissionReviewVersions!:[]string clientConfig!:admissionregistration/v1/WebhookClientConfig failurePolicy:string matchConditions:[]admissionregistration/v1/MatchCondition@name~name^merge matchPolicy:string name!:string namespaceSelector:meta/v1/LabelSelector objectSelector:meta/v1/LabelSelector reinvocationPolicy:string rules:[]admissionregistration/v1/RuleWithOperations sideEffects!:string timeoutSeconds:int32
 admissionregistration/v1/MutatingWebhookConfiguration apiVersion:string kind:string metadata:meta/v1/ObjectMeta webhooks:[]admissionregistration/v1/MutatingWebhook@name~name^merge
+admissionregistration/v1/NamedRuleWithOperations # apiGroups:[]string apiVersions:[]string operations:[]string resourceNames:[]string resources:[]string scope:string
+admissionregistration/v1/ParamKind # apiVersion:string kind:string
+admissionregistration/v1/ParamRef # name:string namespace:string parameterNotFoundAction:string selector:meta/v1/LabelSelector
 admissionregistration/v1/RuleWithOperations apiGroups:[]string apiVersions:[]string operations:[]string resources:[]string scope:string
 admissionregistration/v1/ServiceReference name!:string namespace!:string path:string port:int32
+admissionregistration/v1/TypeChecking expressionWarnings:[]admissionregistration/v1/ExpressionWarning
+admissionregistration/v1/ValidatingAdmissionPolicy apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:admissionregistration/v1/ValidatingAdmissionPolicySpec status:admissionregistration/v1/ValidatingAdmissionPolicyStatus
+admissionregistration/v1/ValidatingAdmissionPolicyBinding apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:admissionregistration/v1/ValidatingAdmissionPolicyBindingSpec
+admissionregistration/v1/ValidatingAdmissionPolicyBindingSpec matchResources:admissionregistration/v1/MatchResources paramRef:admissionregistration/v1/ParamRef policyName!:string validationActions!:[]string@
+admissionregistration/v1/ValidatingAdmissionPolicySpec auditAnnotations:[]admissionregistration/v1/AuditAnnotation failurePolicy:string matchConditions:[]admissionregistration/v1/MatchCondition@name~name^merge matchConstraints:admissionregistration/v1/MatchResources paramKind:admissionregistration/v1/ParamKind validations:[]admissionregistration/v1/Validation variables:[]admissionregistration/v1/Variable@name~name^merge
+admissionregistration/v1/ValidatingAdmissionPolicyStatus conditions:[]meta/v1/Condition@type observedGeneration:int64 typeChecking:admissionregistration/v1/TypeChecking
 admissionregistration/v1/ValidatingWebhook admissionReviewVersions!:[]string clientConfig!:admissionregistration/v1/WebhookClientConfig failurePolicy:string matchConditions:[]admissionregistration/v1/MatchCondition@name~name^merge matchPolicy:string name!:string namespaceSelector:meta/v1/LabelSelector objectSelector:meta/v1/LabelSelector rules:[]admissionregistration/v1/RuleWithOperations sideEffects!:string timeoutSeconds:int32
 admissionregistration/v1/ValidatingWebhookConfiguration apiVersion:string kind:string metadata:meta/v1/ObjectMeta webhooks:[]admissionregistration/v1/ValidatingWebhook@name~name^merge
+admissionregistration/v1/Validation expression!:string message:string messageExpression:string reason:string
+admissionregistration/v1/Variable # expression!:string name!:string
 admissionregistration/v1/WebhookClientConfig caBundle:byte service:admissionregistration/v1/ServiceReference url:string
 apiextensions/v1/CustomResourceColumnDefinition description:string format:string jsonPath!:string name!:string priority:int32 type!:string
 apiextensions/v1/CustomResourceConversion strategy!:string webhook:apiextensions/v1/WebhookConversion
@@ -34,6 +48,11 @@ apiextensions/v1/ServiceReference name!:string namespace!:string path:string por
 apiextensions/v1/ValidationRule fieldPath:string message:string messageExpression:string optionalOldSelf:bool reason:string rule!:string
 apiextensions/v1/WebhookClientConfig caBundle:byte service:apiextensions/v1/ServiceReference url:string
 apiextensions/v1/WebhookConversion clientConfig:apiextensions/v1/WebhookClientConfig conversionReviewVersions!:[]string
+apiregistration/v1/APIService apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:apiregistration/v1/APIServiceSpec status:apiregistration/v1/APIServiceStatus
+apiregistration/v1/APIServiceCondition lastTransitionTime:time message:string reason:string status!:string type!:string
+apiregistration/v1/APIServiceSpec caBundle:byte group:string groupPriorityMinimum!:int32 insecureSkipTLSVerify:bool service:apiregistration/v1/ServiceReference version:string versionPriority!:int32
+apiregistration/v1/APIServiceStatus conditions:[]apiregistration/v1/APIServiceCondition@type~type^merge
+apiregistration/v1/ServiceReference name:string namespace:string port:int32
 apps/v1/ControllerRevision apiVersion:string data:any kind:string metadata:meta/v1/ObjectMeta revision!:int64
 apps/v1/DaemonSet apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:apps/v1/DaemonSetSpec status:apps/v1/DaemonSetStatus
 apps/v1/DaemonSetCondition lastTransitionTime:time message:string reason:string status!:string type!:string
@@ -104,6 +123,10 @@ batch/v1/PodFailurePolicyRule action!:string onExitCodes:batch/v1/PodFailurePoli
 batch/v1/SuccessPolicy rules!:[]batch/v1/SuccessPolicyRule
 batch/v1/SuccessPolicyRule succeededCount:int32 succeededIndexes:string
 batch/v1/UncountedTerminatedPods failed:[]string@ succeeded:[]string@
+certificates/v1/CertificateSigningRequest apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:certificates/v1/CertificateSigningRequestSpec status:certificates/v1/CertificateSigningRequestStatus
+certificates/v1/CertificateSigningRequestCondition lastTransitionTime:time lastUpdateTime:time message:string reason:string status!:string type!:string
+certificates/v1/CertificateSigningRequestSpec expirationSeconds:int32 extra:{}[]string groups:[]string request!:byte signerName!:string uid:string usages:[]string username:string
+certificates/v1/CertificateSigningRequestStatus certificate:byte conditions:[]certificates/v1/CertificateSigningRequestCondition@type
 coordination/v1/Lease apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:coordination/v1/LeaseSpec
 coordination/v1/LeaseSpec acquireTime:micro holderIdentity:string leaseDurationSeconds:int32 leaseTransitions:int32 preferredHolder:string renewTime:micro strategy:string
 core/v1/AWSElasticBlockStoreVolumeSource fsType:string partition:int32 readOnly:bool volumeID!:string
@@ -244,6 +267,7 @@ core/v1/PodSchedulingGroup podGroupName:string
 core/v1/PodSecurityContext appArmorProfile:core/v1/AppArmorProfile fsGroup:int64 fsGroupChangePolicy:string runAsGroup:int64 runAsNonRoot:bool runAsUser:int64 seLinuxChangePolicy:string seLinuxOptions:core/v1/SELinuxOptions seccompProfile:core/v1/SeccompProfile supplementalGroups:[]int64 supplementalGroupsPolicy:string sysctls:[]core/v1/Sysctl windowsOptions:core/v1/WindowsSecurityContextOptions
 core/v1/PodSpec activeDeadlineSeconds:int64 affinity:core/v1/Affinity automountServiceAccountToken:bool containers!:[]core/v1/Container@name~name^merge dnsConfig:core/v1/PodDNSConfig dnsPolicy:string=ClusterFirstWithHostNet|ClusterFirst|Default|None enableServiceLinks:bool ephemeralContainers:[]core/v1/EphemeralContainer@name~name^merge hostAliases:[]core/v1/HostAlias@ip~ip^merge hostIPC:bool hostNetwork:bool hostPID:bool hostUsers:bool hostname:string hostnameOverride:string imagePullSecrets:[]core/v1/LocalObjectReference@name~name^merge initContainers:[]core/v1/Container@name~name^merge nodeName:string nodeSelector:{}string# os:core/v1/PodOS overhead:{}quantity preemptionPolicy:string=PreemptLowerPriority|Never priority:int32 priorityClassName:string readinessGates:[]core/v1/PodReadinessGate resourceClaims:[]core/v1/PodResourceClaim@name~name^merge,retainKeys resources:core/v1/ResourceRequirements restartPolicy:string=Always|OnFailure|Never runtimeClassName:string schedulerName:string schedulingGates:[]core/v1/PodSchedulingGate@name~name^merge schedulingGroup:core/v1/PodSchedulingGroup securityContext:core/v1/PodSecurityContext serviceAccount:string serviceAccountName:string setHostnameAsFQDN:bool shareProcessNamespace:bool subdomain:string terminationGracePeriodSeconds:int64 tolerations:[]core/v1/Toleration topologySpreadConstraints:[]core/v1/TopologySpreadConstraint@topologyKey,whenUnsatisfiable~topologyKey^merge volumes:[]core/v1/Volume@name~name^merge,retainKeys
 core/v1/PodStatus allocatedResources:{}quantity conditions:[]core/v1/PodCondition@type~type^merge containerStatuses:[]core/v1/ContainerStatus ephemeralContainerStatuses:[]core/v1/ContainerStatus extendedResourceClaimStatus:core/v1/PodExtendedResourceClaimStatus hostIP:string hostIPs:[]core/v1/HostIP~ip^merge initContainerStatuses:[]core/v1/ContainerStatus message:string nodeAllocatableResourceClaimStatuses:[]core/v1/NodeAllocatableResourceClaimStatus nominatedNodeName:string observedGeneration:int64 phase:string=Pending|Running|Succeeded|Failed|Unknown podIP:string podIPs:[]core/v1/PodIP@ip~ip^merge qosClass:string reason:string resize:string resourceClaimStatuses:[]core/v1/PodResourceClaimStatus@name~name^merge,retainKeys resources:core/v1/ResourceRequirements startTime:time
+core/v1/PodTemplate apiVersion:string kind:string metadata:meta/v1/ObjectMeta template:core/v1/PodTemplateSpec
 core/v1/PodTemplateSpec metadata:meta/v1/ObjectMeta spec:core/v1/PodSpec
 core/v1/PortStatus error:string port!:int32 protocol!:string
 core/v1/PortworxVolumeSource fsType:string readOnly:bool volumeID!:string
@@ -317,6 +341,27 @@ discovery/v1/ForNode name!:string
 discovery/v1/ForZone name!:string
 events/v1/Event action:string apiVersion:string deprecatedCount:int32 deprecatedFirstTimestamp:time deprecatedLastTimestamp:time deprecatedSource:core/v1/EventSource eventTime!:micro kind:string metadata:meta/v1/ObjectMeta note:string reason:string regarding:core/v1/ObjectReference related:core/v1/ObjectReference reportingController:string reportingInstance:string series:events/v1/EventSeries type:string
 events/v1/EventSeries count!:int32 lastObservedTime!:micro
+flowcontrol/v1/ExemptPriorityLevelConfiguration lendablePercent:int32 nominalConcurrencyShares:int32
+flowcontrol/v1/FlowDistinguisherMethod type!:string
+flowcontrol/v1/FlowSchema apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:flowcontrol/v1/FlowSchemaSpec status:flowcontrol/v1/FlowSchemaStatus
+flowcontrol/v1/FlowSchemaCondition lastTransitionTime:time message:string reason:string status:string type:string
+flowcontrol/v1/FlowSchemaSpec distinguisherMethod:flowcontrol/v1/FlowDistinguisherMethod matchingPrecedence:int32 priorityLevelConfiguration!:flowcontrol/v1/PriorityLevelConfigurationReference rules:[]flowcontrol/v1/PolicyRulesWithSubjects
+flowcontrol/v1/FlowSchemaStatus conditions:[]flowcontrol/v1/FlowSchemaCondition@type~type^merge
+flowcontrol/v1/GroupSubject name!:string
+flowcontrol/v1/LimitResponse queuing:flowcontrol/v1/QueuingConfiguration type!:string
+flowcontrol/v1/LimitedPriorityLevelConfiguration borrowingLimitPercent:int32 lendablePercent:int32 limitResponse:flowcontrol/v1/LimitResponse nominalConcurrencyShares:int32
+flowcontrol/v1/NonResourcePolicyRule nonResourceURLs!:[]string@ verbs!:[]string@
+flowcontrol/v1/PolicyRulesWithSubjects nonResourceRules:[]flowcontrol/v1/NonResourcePolicyRule resourceRules:[]flowcontrol/v1/ResourcePolicyRule subjects!:[]flowcontrol/v1/Subject
+flowcontrol/v1/PriorityLevelConfiguration apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:flowcontrol/v1/PriorityLevelConfigurationSpec status:flowcontrol/v1/PriorityLevelConfigurationStatus
+flowcontrol/v1/PriorityLevelConfigurationCondition lastTransitionTime:time message:string reason:string status:string type:string
+flowcontrol/v1/PriorityLevelConfigurationReference name!:string
+flowcontrol/v1/PriorityLevelConfigurationSpec exempt:flowcontrol/v1/ExemptPriorityLevelConfiguration limited:flowcontrol/v1/LimitedPriorityLevelConfiguration type!:string
+flowcontrol/v1/PriorityLevelConfigurationStatus conditions:[]flowcontrol/v1/PriorityLevelConfigurationCondition@type~type^merge
+flowcontrol/v1/QueuingConfiguration handSize:int32 queueLengthLimit:int32 queues:int32
+flowcontrol/v1/ResourcePolicyRule apiGroups!:[]string@ clusterScope:bool namespaces:[]string@ resources!:[]string@ verbs!:[]string@
+flowcontrol/v1/ServiceAccountSubject name!:string namespace!:string
+flowcontrol/v1/Subject group:flowcontrol/v1/GroupSubject kind!:string serviceAccount:flowcontrol/v1/ServiceAccountSubject user:flowcontrol/v1/UserSubject
+flowcontrol/v1/UserSubject name!:string
 meta/v1/Condition lastTransitionTime!:time message!:string observedGeneration:int64 reason!:string status!:string type!:string
 meta/v1/LabelSelector # matchExpressions:[]meta/v1/LabelSelectorRequirement matchLabels:{}string
 meta/v1/LabelSelectorRequirement key!:string operator!:string=In|NotIn|Exists|DoesNotExist values:[]string
@@ -349,6 +394,9 @@ networking/v1/NetworkPolicyPort endPort:int32 port:intstr protocol:string
 networking/v1/NetworkPolicySpec egress:[]networking/v1/NetworkPolicyEgressRule ingress:[]networking/v1/NetworkPolicyIngressRule podSelector:meta/v1/LabelSelector policyTypes:[]string
 networking/v1/ParentReference group:string name!:string namespace:string resource!:string
 networking/v1/ServiceBackendPort # name:string number:int32
+networking/v1/ServiceCIDR apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:networking/v1/ServiceCIDRSpec status:networking/v1/ServiceCIDRStatus
+networking/v1/ServiceCIDRSpec cidrs:[]string
+networking/v1/ServiceCIDRStatus conditions:[]meta/v1/Condition@type~type^merge
 node/v1/Overhead podFixed:{}quantity
 node/v1/RuntimeClass apiVersion:string handler!:string kind:string metadata:meta/v1/ObjectMeta overhead:node/v1/Overhead scheduling:node/v1/Scheduling
 node/v1/Scheduling nodeSelector:{}string# tolerations:[]core/v1/Toleration
@@ -403,9 +451,19 @@ resource/v1/ResourcePool generation!:int64 name!:string resourceSliceCount!:int6
 resource/v1/ResourceSlice apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:resource/v1/ResourceSliceSpec
 resource/v1/ResourceSliceSpec allNodes:bool devices:[]resource/v1/Device driver!:string nodeName:string nodeSelector:core/v1/NodeSelector perDeviceNodeSelection:bool pool!:resource/v1/ResourcePool sharedCounters:[]resource/v1/CounterSet
 scheduling/v1/PriorityClass apiVersion:string description:string globalDefault:bool kind:string metadata:meta/v1/ObjectMeta preemptionPolicy:string=PreemptLowerPriority|Never value:int32
+storage/v1/CSIDriver apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:storage/v1/CSIDriverSpec
+storage/v1/CSIDriverSpec attachRequired:bool fsGroupPolicy:string nodeAllocatableUpdatePeriodSeconds:int64 podInfoOnMount:bool preventPodSchedulingIfMissing:bool requiresRepublish:bool seLinuxMount:bool serviceAccountTokenInSecrets:bool storageCapacity:bool tokenRequests:[]storage/v1/TokenRequest volumeLifecycleModes:[]string@
 storage/v1/CSINode apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:storage/v1/CSINodeSpec
 storage/v1/CSINodeDriver allocatable:storage/v1/VolumeNodeResources name!:string nodeID!:string topologyKeys:[]string
 storage/v1/CSINodeSpec drivers!:[]storage/v1/CSINodeDriver@name~name^merge
+storage/v1/CSIStorageCapacity apiVersion:string capacity:quantity kind:string maximumVolumeSize:quantity metadata:meta/v1/ObjectMeta nodeTopology:meta/v1/LabelSelector storageClassName!:string
 storage/v1/StorageClass allowVolumeExpansion:bool allowedTopologies:[]core/v1/TopologySelectorTerm apiVersion:string kind:string metadata:meta/v1/ObjectMeta mountOptions:[]string parameters:{}string provisioner!:string reclaimPolicy:string=Retain|Delete volumeBindingMode:string=Immediate|WaitForFirstConsumer
+storage/v1/TokenRequest audience!:string expirationSeconds:int64
+storage/v1/VolumeAttachment apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:storage/v1/VolumeAttachmentSpec status:storage/v1/VolumeAttachmentStatus
+storage/v1/VolumeAttachmentSource inlineVolumeSpec:core/v1/PersistentVolumeSpec persistentVolumeName:string
+storage/v1/VolumeAttachmentSpec attacher!:string nodeName!:string source!:storage/v1/VolumeAttachmentSource
+storage/v1/VolumeAttachmentStatus attachError:storage/v1/VolumeError attached!:bool attachmentMetadata:{}string detachError:storage/v1/VolumeError
+storage/v1/VolumeAttributesClass apiVersion:string driverName!:string kind:string metadata:meta/v1/ObjectMeta parameters:{}string
+storage/v1/VolumeError errorCode:int32 message:string time:time
 storage/v1/VolumeNodeResources count:int32
 """

@@ -1,0 +1,95 @@
+"""Which built-in invariants apply to a cluster in which some components are switched off.
+
+An invariant about a component's work would blame the model for what an absent component, or a real
+program in its place, does or omits. Such invariants are left out, and reported as not checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+
+from wavetank.invariants.invariant import Invariant, Kind
+
+_PREFIX = "wavetank.invariants.kube."
+_DEPLOYMENTS = ("deployment-controller", "replicaset-controller")
+_SETS = ("statefulset-controller", "daemonset-controller")
+_PROTECTION = (
+    "persistentvolumeclaim-protection-controller",
+    "persistentvolume-protection-controller",
+)
+
+_SUBJECTS: Mapping[str, tuple[str, ...]] = {
+    "apps.daemon_set": ("daemonset-controller",),
+    "apps.deployment": _DEPLOYMENTS,
+    "apps.rollout": _DEPLOYMENTS,
+    "apps.replica_set": ("replicaset-controller",),
+    "apps.revision": (*_DEPLOYMENTS, *_SETS),
+    "apps.stateful_set": ("statefulset-controller",),
+    "apps.pod_safety": ("statefulset-controller", "kubelet"),
+    "autoscaling.": ("horizontal-pod-autoscaler", *_DEPLOYMENTS, "statefulset-controller"),
+    "batch.cron_job": ("cronjob-controller", "job-controller"),
+    "batch.job": ("job-controller",),
+    "batch.time_to_live": ("ttl-after-finished-controller",),
+    "kubelet.": ("kubelet",),
+    "lifecycle.cascading_deletion": ("garbage-collector",),
+    "lifecycle.garbage_collector": ("garbage-collector",),
+    "lifecycle.namespaces": ("namespace-controller",),
+    "lifecycle.node": ("node-lifecycle-controller", "kubelet"),
+    "lifecycle.pod_gc": ("pod-garbage-collector",),
+    "networking.endpoint_": ("endpointslice-controller",),
+    "networking.endpoints_objects": ("endpoint-controller",),
+    "policy.disruption_budgets": ("disruption-controller",),
+    "policy.eviction_outcomes": ("disruption-controller",),
+    "policy.resource_quotas": ("resourcequota-controller",),
+    "scheduler.": ("scheduler",),
+    "storage.attachments": ("attachdetach-controller", "kubelet"),
+    "storage.mounts": ("attachdetach-controller", "kubelet"),
+    "storage.persistent_volumes": ("persistentvolume-binder-controller",),
+    "storage.protection": _PROTECTION,
+    "storage.volume_scheduling": ("scheduler", "persistentvolume-binder-controller"),
+}
+"""The components that the invariants of a module are about, by prefix of the module's name."""
+
+_LEAVES = frozenset(
+    {
+        "cronjob-controller",
+        "daemonset-controller",
+        "deployment-controller",
+        "endpoint-controller",
+        "endpointslice-controller",
+        "horizontal-pod-autoscaler",
+        "statefulset-controller",
+        "ttl-after-finished-controller",
+    }
+)
+"""Controllers on which no other component waits. Liveness in general needs all the others."""
+
+_OF_ALL_CONTROLLERS = "controllers.dependents"
+"""A module whose liveness invariant needs every workload controller."""
+
+
+def applicable_to(invariants: Iterable[Invariant], config: object) -> tuple[Invariant, ...]:
+    """Return the invariants that can be judged in runs of this configuration, of any model."""
+    disabled = getattr(getattr(config, "kube", config), "disabled_controllers", ())
+    return tuple(each for each in invariants if applies_without(each, disabled))
+
+
+def applies_without(invariant: Invariant, disabled: Collection[str]) -> bool:
+    """Return whether the invariant can be judged although these components do not run.
+
+    Users' invariants always apply.
+    """
+    module = invariant.check.__module__
+    if not disabled or not module.startswith(_PREFIX):
+        return True
+    module = module.removeprefix(_PREFIX)
+    if invariant.kind is Kind.EVENTUALLY and (
+        module == _OF_ALL_CONTROLLERS or not _LEAVES.issuperset(disabled)
+    ):
+        return False
+    return not any(
+        name in disabled
+        for prefix, names in _SUBJECTS.items()
+        if module.startswith(prefix)
+        for name in names
+    )

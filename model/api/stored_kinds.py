@@ -1,0 +1,250 @@
+"""Kinds that the API server stores, and that real control plane programs list and watch.
+
+Models their defaults, required fields and immutable fields (``pkg/apis/storage``, ``networking``,
+``certificates``, ``admissionregistration``, ``flowcontrol``, and kube-aggregator's
+``apiregistration``). No request is proxied to an APIService, and none is queued by a FlowSchema.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from ipaddress import ip_network
+from typing import Any, ClassVar
+
+from wavetank.model.api.carried import completed, text_of, with_defaults, within
+from wavetank.model.api.causes import INVALID, REQUIRED, Cause
+from wavetank.model.api.codec import filled
+from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.wire import NOTHING, Json, Rest
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.values import frozen
+
+
+@frozen
+class CSIDriver:
+    """The capabilities of a CSI driver: ``metadata`` and ``spec``."""
+
+    kind: ClassVar[str] = "CSIDriver"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class CSIStorageCapacity:
+    """The capacity of a storage class in one topology segment: ``metadata`` and untyped fields."""
+
+    kind: ClassVar[str] = "CSIStorageCapacity"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+@frozen
+class VolumeAttachment:
+    """A request to attach a volume to a node: ``metadata``, ``spec`` and ``status``."""
+
+    kind: ClassVar[str] = "VolumeAttachment"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread(FrozenMap({"attached": False}))
+    rest: Rest = NOTHING
+
+
+@frozen
+class VolumeAttributesClass:
+    """A set of mutable volume attributes: ``metadata`` and untyped fields."""
+
+    kind: ClassVar[str] = "VolumeAttributesClass"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+@frozen
+class ServiceCIDR:
+    """A range of Service addresses: ``metadata``, ``spec`` and ``status``."""
+
+    kind: ClassVar[str] = "ServiceCIDR"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class CertificateSigningRequest:
+    """A request for a certificate: ``metadata``, ``spec`` and ``status``."""
+
+    kind: ClassVar[str] = "CertificateSigningRequest"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class ValidatingAdmissionPolicy:
+    """Admission rules written in CEL: ``metadata``, ``spec`` and ``status``."""
+
+    kind: ClassVar[str] = "ValidatingAdmissionPolicy"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class ValidatingAdmissionPolicyBinding:
+    """The scope and parameters of a ValidatingAdmissionPolicy: ``metadata`` and ``spec``."""
+
+    kind: ClassVar[str] = "ValidatingAdmissionPolicyBinding"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class APIService:
+    """The registration of an aggregated API: ``metadata``, ``spec`` and ``status``."""
+
+    kind: ClassVar[str] = "APIService"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class StoredPodTemplate:
+    """A PodTemplate object, as opposed to a workload's field: ``metadata`` and untyped fields."""
+
+    kind: ClassVar[str] = "PodTemplate"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+@frozen
+class FlowSchema:
+    """A classification of requests for API Priority and Fairness: ``metadata``, ``spec``,
+    ``status``.
+    """
+
+    kind: ClassVar[str] = "FlowSchema"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+@frozen
+class PriorityLevelConfiguration:
+    """A priority level of API Priority and Fairness: ``metadata``, ``spec`` and ``status``."""
+
+    kind: ClassVar[str] = "PriorityLevelConfiguration"
+
+    metadata: ObjectMeta
+    spec: Unread = Unread()
+    status: Unread = Unread()
+    rest: Rest = NOTHING
+
+
+NAMESPACED_STORED_KINDS = (CSIStorageCapacity.kind, StoredPodTemplate.kind)
+
+_SPEC_DEFAULTS: Mapping[str, tuple[str, Mapping[str, Json]]] = {
+    CSIDriver.kind: (
+        "storage",
+        {
+            "attachRequired": True,
+            "fsGroupPolicy": "ReadWriteOnceWithFSType",
+            "podInfoOnMount": False,
+            "requiresRepublish": False,
+            "seLinuxMount": False,
+            "storageCapacity": False,
+            "volumeLifecycleModes": ("Persistent",),
+        },
+    ),
+    ValidatingAdmissionPolicy.kind: ("admissionregistration", {"failurePolicy": "Fail"}),
+    ValidatingAdmissionPolicyBinding.kind: ("admissionregistration", {}),
+    APIService.kind: ("apiregistration", {}),
+    FlowSchema.kind: ("flowcontrol", {"matchingPrecedence": 1000}),
+    PriorityLevelConfiguration.kind: ("flowcontrol", {}),
+}
+"""For each kind whose spec has defaults: its group in the schema tables, and the top-level ones."""
+
+_REQUIRED: Mapping[str, tuple[str, ...]] = {
+    CSIStorageCapacity.kind: ("storageClassName",),
+    VolumeAttachment.kind: ("spec.attacher", "spec.source", "spec.nodeName"),
+    VolumeAttributesClass.kind: ("driverName", "parameters"),
+    ServiceCIDR.kind: ("spec.cidrs",),
+    CertificateSigningRequest.kind: ("spec.request", "spec.signerName", "spec.usages"),
+    ValidatingAdmissionPolicy.kind: ("spec.matchConstraints",),
+    ValidatingAdmissionPolicyBinding.kind: ("spec.policyName", "spec.validationActions"),
+    APIService.kind: ("spec.version", "spec.groupPriorityMinimum", "spec.versionPriority"),
+    StoredPodTemplate.kind: ("template.spec.containers",),
+    FlowSchema.kind: ("spec.priorityLevelConfiguration.name",),
+    PriorityLevelConfiguration.kind: ("spec.type",),
+}
+
+_IMMUTABLE: Mapping[str, tuple[str, ...]] = {
+    CSIDriver.kind: ("spec.attachRequired", "spec.volumeLifecycleModes"),
+    CSIStorageCapacity.kind: ("nodeTopology", "storageClassName"),
+    VolumeAttachment.kind: ("spec.attacher", "spec.source", "spec.nodeName"),
+    VolumeAttributesClass.kind: ("driverName", "parameters"),
+}
+
+
+def _value_at(obj: Any, path: str) -> Json:
+    *parents, last = path.split(".")
+    if parents[:1] == ["spec"]:
+        return within(obj.spec.rest, *parents[1:]).get(last)
+    return within(obj.rest, *parents).get(last)
+
+
+def with_spec_defaults(obj: Any) -> Any:
+    """Apply the defaults of the object's spec and of the structs inside it."""
+    if obj.kind not in _SPEC_DEFAULTS:
+        return filled(obj)
+    group, defaults = _SPEC_DEFAULTS[obj.kind]
+    rest = completed(with_defaults(obj.spec.rest, f"{group}/v1/{obj.kind}Spec"), defaults)
+    return filled(obj if rest == obj.spec.rest else evolve(obj, spec=Unread(rest)))
+
+
+def stored_object(obj: Any) -> Iterator[Cause]:
+    """Validate the required fields, an APIService's name and a ServiceCIDR's ranges."""
+    for path in _REQUIRED.get(obj.kind, ()):
+        if not _value_at(obj, path):
+            yield Cause(path, REQUIRED, "the field is missing")
+    if isinstance(obj, APIService):
+        name = f"{text_of(obj.spec.rest, 'version')}.{text_of(obj.spec.rest, 'group')}"
+        if obj.metadata.name != name:
+            yield Cause("metadata.name", INVALID, f'must be `spec.version+"."+spec.group`: {name}')
+    if isinstance(obj, ServiceCIDR):
+        for number, cidr in enumerate(obj.spec.rest.get("cidrs") or ()):
+            if not _is_cidr(str(cidr)):
+                yield Cause(f"spec.cidrs[{number}]", INVALID, "expected a range like 10.9.8.0/24")
+
+
+def _is_cidr(text: str) -> bool:
+    try:
+        ip_network(text)
+    except ValueError:
+        return False
+    return "/" in text
+
+
+def stored_object_change(old: Any, new: Any) -> Iterator[Cause]:
+    """Reject changes to immutable fields."""
+    for path in _IMMUTABLE.get(old.kind, ()):
+        if _value_at(old, path) != _value_at(new, path):
+            yield Cause(path, INVALID, "field is immutable")
