@@ -62,12 +62,13 @@ def test_a_volume_of_a_dump_is_kept_for_its_claim() -> None:
 def test_what_only_configures_is_read_and_hides_no_pods() -> None:
     found = read(
         small("Namespace", "shop") * 2
-        + small("ValidatingAdmissionPolicy", "p", version="admissionregistration.k8s.io/v1")
+        + small("MutatingAdmissionPolicy", "p", version="admissionregistration.k8s.io/v1")
+        + small("CSIDriver", "d", "spec: {}", "storage.k8s.io/v1")
         + small("ServiceMonitor", "m", version="monitoring.coreos.com/v1")
         + small("Event", "e, uid: u, resourceVersion: '1'", "eventTime: null", "events.k8s.io/v1")
         + job().replace("load}", "load, annotations: {helm.sh/hook: test}}")
     )
-    assert [obj.kind for obj in found.objects] == ["Namespace", "Event"]
+    assert [obj.kind for obj in found.objects] == ["Namespace", "CSIDriver", "Event"]
     assert not found.may_make_more_pods
 
 
