@@ -31,7 +31,7 @@ from wavetank.model.scheduler.scoring import (
     image_locality_scores,
     usage,
 )
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, counted_requests
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, incoming_requests
 from wavetank.model.scheduler.spread import (
     SOFT,
     constraints_of,
@@ -103,7 +103,7 @@ def _counted(pod: Pod) -> dict[str, int]:
     (``Value``).
     """
     overhead = pod.spec.overhead
-    counted = dict(counted_requests(pod))
+    counted = dict(incoming_requests(pod))
     if "cpu" in overhead:
         counted["cpu"] += -(-overhead["cpu"] // 1000) - overhead["cpu"]
     return counted
@@ -132,7 +132,7 @@ def plugins_1_20(args: ProfileConfig) -> tuple[Plugin, ...]:
         "PodTopologySpread": {
             "score": spread,
             "pre_filter": lambda pod, seen: limits(
-                pod, seen, args.default_constraints, empty_is_all=True
+                pod, seen, args.default_constraints, empty_is_all=True, whole_domains=True
             ),
         },
         "InterPodAffinity": {

@@ -21,7 +21,7 @@ from wavetank.model.scheduler.scores import (
     most_allocated,
     on_shape,
 )
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, counted_requests, pod_requests
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, incoming_requests, pod_requests
 from wavetank.model.scheduler.tally import kept, tally
 
 Usage: TypeAlias = tuple[tuple[int, int], ...]
@@ -94,7 +94,7 @@ def with_tag(image: str) -> str:
 
 def allocation_scores(pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig) -> list[int]:
     """Score each node's resource allocation with the pod, using the profile's strategy."""
-    return kept(_allocation_scores, (counted_requests(pod), args), nodes)
+    return kept(_allocation_scores, (incoming_requests(pod), args), nodes)
 
 
 def _allocation_scores(question: Question, nodes: Sequence[NodeInfo]) -> list[int]:

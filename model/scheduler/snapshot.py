@@ -86,27 +86,47 @@ Without them, all such pods would land on one node. See ``pkg/scheduler/util/pod
 
 
 @lru_cache(maxsize=1024)
-def _counted(spec: Same[PodSpec]) -> FrozenMap[str, int]:
-    pod_spec = spec.it
+def _counted(spec: Same[PodSpec], is_incoming: bool = False) -> FrozenMap[str, int]:
+    pod_spec, defaults = spec.it, COUNTED_AT_LEAST
+    resources = None if is_incoming else pod_spec.resources
+    if resources is not None and resources.requests:
+        actual = _requests_of_spec(spec)
+        defaults = FrozenMap({name: each for name, each in defaults.items() if name not in actual})
     containers, init_containers = (
-        _at_least(Same(pod_spec.containers)),
-        _at_least(Same(pod_spec.init_containers)),
+        _at_least(Same(pod_spec.containers), defaults),
+        _at_least(Same(pod_spec.init_containers), defaults),
     )
-    return _requests_of(containers, init_containers, pod_spec.resources, pod_spec.overhead)
+    return _requests_of(containers, init_containers, resources, pod_spec.overhead)
 
 
 @lru_cache(maxsize=1024)
-def _at_least(containers: Same[tuple[Container, ...]]) -> Same[tuple[Container, ...]]:
+def _at_least(
+    containers: Same[tuple[Container, ...]], defaults: FrozenMap[str, int]
+) -> Same[tuple[Container, ...]]:
     def counted(container: Container) -> Container:
-        requests = FrozenMap({**COUNTED_AT_LEAST, **container.requests})
+        requests = FrozenMap({**defaults, **container.requests})
         return evolve(container, resources=evolve(container.resources, requests=requests))
 
     return Same(tuple(map(counted, containers.it)))
 
 
 def counted_requests(pod: Pod) -> FrozenMap[str, int]:
-    """Return the pod's requests for scoring, with the :data:`COUNTED_AT_LEAST` defaults."""
+    """Return what a pod on a node adds to its scoring total (``PodInfo.CalculateResource``).
+
+    Containers get the :data:`COUNTED_AT_LEAST` defaults. With pod-level requests, they get them
+    only for a resource that the pod does not request at all.
+    """
     return _counted(Same(counted_spec(pod)))
+
+
+def incoming_requests(pod: Pod) -> FrozenMap[str, int]:
+    """Return the requests by which NodeResourcesFit scores the pod that is being scheduled.
+
+    Pod-level requests are left out, because ``NewFit`` passes the feature gate to the plugin's
+    filter but not to its scorer.
+    """
+    spec = counted_spec(pod)
+    return _counted(Same(spec)) if spec.resources is None else _counted(Same(spec), True)
 
 
 def host_ports(pod: Pod) -> list[ContainerPort]:

@@ -160,9 +160,18 @@ def _there(namespace: str, selector: LabelSelector | None, info: NodeInfo) -> in
 
 
 def limits(
-    pod: Pod, snapshot: Snapshot, defaults: Constraints | None, *, empty_is_all: bool = False
+    pod: Pod,
+    snapshot: Snapshot,
+    defaults: Constraints | None,
+    *,
+    empty_is_all: bool = False,
+    whole_domains: bool = False,
 ) -> list[Limit] | None:
-    """PreFilter: return one limit per hard constraint, or None if there are none."""
+    """PreFilter: return one limit per hard constraint, or None if there are none.
+
+    Only pods on eligible nodes count. With ``whole_domains``, as in old releases, one eligible node
+    makes the pods on all nodes of its domain count.
+    """
     constraints = constraints_of(pod, snapshot, HARD, defaults, empty_is_all=empty_is_all)
     if not constraints:
         return None
@@ -172,11 +181,22 @@ def limits(
         over, selector = _over(spread, pod, needed), spread.label_selector
         domains = len(tally(_domain, over, snapshot.nodes))
         pods = tally(_pods_on, (over, pod.metadata.namespace, selector), snapshot.nodes)
+        if whole_domains:
+            pods = _pods_in_whole_domains(over, pod.metadata.namespace, selector, snapshot)
         has_empty = len(pods) < domains or domains < (spread.min_domains or 0)
         least = 0 if has_empty else min(pods.values(), default=inf)
         matches_itself = matches(selector, pod.metadata.labels)
         result.append((spread.topology_key, pods, least + spread.max_skew - matches_itself))
     return result
+
+
+def _pods_in_whole_domains(
+    over: _Over, namespace: str, selector: LabelSelector | None, snapshot: Snapshot
+) -> dict[str, int]:
+    eligible = tally(_domain, over, snapshot.nodes)
+    any_node = _Over(over.key, frozenset(), FrozenMap(), None, None)
+    pods = tally(_pods_on, (any_node, namespace, selector), snapshot.nodes)
+    return {domain: count for domain, count in pods.items() if domain in eligible}
 
 
 def pod_topology_spread(pod: Pod, info: NodeInfo, state: Sequence[Limit]) -> Refusal | None:
