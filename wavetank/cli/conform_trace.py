@@ -38,6 +38,11 @@ def add_to(suites: Any) -> None:
         help="Assume this value of Config.CheckQuorum (default: try both)",
     )
     parser.add_argument(
+        "--conf-change-validation",
+        choices=("yes", "no"),
+        help="Use no for Config.DisableConfChangeValidation (default: try both, and report no)",
+    )
+    parser.add_argument(
         "--max-inflight",
         type=int,
         metavar="N",
@@ -70,8 +75,11 @@ def run(options: argparse.Namespace) -> int:
         if given is not None and given < 1:
             flag = "--" + name.replace("_", "-")
             raise BadInput(f"{flag} {given}: expected a number of at least 1")
-    check_quorum = None if options.check_quorum is None else options.check_quorum == "yes"
-    assumptions = Assumptions(check_quorum, options.max_inflight, options.states)
+    check_quorum, validation = (
+        None if each is None else each == "yes"
+        for each in (options.check_quorum, options.conf_change_validation)
+    )
+    assumptions = Assumptions(check_quorum, options.max_inflight, options.states, validation)
     passed_over: Counter[str] | None = Counter() if options.skip_unknown else None
     suite = load_suite("trace", assumptions=assumptions, skipped=passed_over)
     code = run_suite(suite, map(Path, options.files), options)

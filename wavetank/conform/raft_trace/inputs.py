@@ -254,10 +254,12 @@ def _self_ack_steps(member: Member, here: StepContext) -> PossibleSteps:
     """
     # a leader may propose to leave the joint configuration itself
     yield from _advance_steps(member, here)
-    changes = [ConfChange()]
-    if not member.node.configuration.is_joint:
+    is_joint = member.node.configuration.is_joint
+    accepts_any = here.config.disable_conf_change_validation
+    changes = [ConfChange()] if is_joint or accepts_any else []
+    if not is_joint or accepts_any:
         update = (ConfChangeSingle(ChangeType.UPDATE_NODE, member.node.id),)
-        changes = [ConfChange(update, transition) for transition in Transition]
+        changes += [ConfChange(update, transition) for transition in Transition]
     for change in changes:
         yield from _propose_entries(member, here, (unplaced(change=change),))
 

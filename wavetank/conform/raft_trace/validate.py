@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
+from itertools import product
 from time import perf_counter
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.conform.raft_trace import MAX_STATES
 from wavetank.conform.raft_trace.event import Event, agrees, differences
@@ -31,11 +32,14 @@ class Assumptions:
     - ``max_inflight``: etcd's ``Config.MaxInflightMsgs``, or None to try 256 and any smaller value
       that the trace suggests.
     - ``states``: the number of node states at which the search gives up.
+    - ``conf_change_validation``: False for etcd's ``Config.DisableConfChangeValidation``, or None
+      to assume that only if the trace cannot be explained otherwise.
     """
 
     check_quorum: bool | None = None
     max_inflight: int | None = None
     states: int = MAX_STATES
+    conf_change_validation: bool | None = None
 
 
 def validate(
@@ -49,6 +53,8 @@ def validate(
     for config in _configs(events, assumptions):
         verdict = _search(events, file, config, assumptions, started)
         if verdict.outcome is TraceStatus.EXPLAINED:
+            if config.disable_conf_change_validation and assumptions.conf_change_validation is None:
+                return evolve(verdict, assumed="Config.DisableConfChangeValidation")
             return verdict
         verdicts.append(verdict)
     undecided = [verdict for verdict in verdicts if verdict.outcome is TraceStatus.UNDECIDED]
@@ -61,11 +67,18 @@ def _configs(events: Sequence[Event], assumptions: Assumptions) -> Iterator[Node
     known = assumptions.check_quorum
     given = assumptions.max_inflight
     windows = (DEFAULT_MAX_INFLIGHT, *infer_max_inflight(events)) if given is None else (given,)
-    for max_inflight in windows:
-        for check_quorum in (False, True) if known is None else (known,):
-            yield NodeConfig(
-                max_inflight=max_inflight, pre_vote=pre_vote, check_quorum=check_quorum
-            )
+    validation = assumptions.conf_change_validation
+    for validates, max_inflight, check_quorum in product(
+        (True, False) if validation is None else (validation,),
+        windows,
+        (False, True) if known is None else (known,),
+    ):
+        yield NodeConfig(
+            max_inflight=max_inflight,
+            pre_vote=pre_vote,
+            check_quorum=check_quorum,
+            disable_conf_change_validation=not validates,
+        )
 
 
 def dialect_of(events: Sequence[Event]) -> Dialect:

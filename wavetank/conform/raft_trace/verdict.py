@@ -44,7 +44,7 @@ class TraceResult(Result):
 
     ``most`` is the largest number of states that were possible at once, over all nodes. ``event``,
     ``possible`` and ``why`` describe the first unexplained event, or the one at which the search
-    gave up.
+    gave up. ``assumed`` names an unsafe option without which the trace is not explained.
     """
 
     outcome: TraceStatus
@@ -57,6 +57,7 @@ class TraceResult(Result):
     event: Event | None = None
     possible: tuple[PossibleState, ...] = ()
     why: str = ""
+    assumed: str = ""
 
     @property
     def place(self) -> SourceLocation | None:
@@ -105,10 +106,11 @@ def format_summary(verdict: TraceResult) -> str:
     done = f"{verdict.events:,} events"
     if verdict.outcome is not TraceStatus.EXPLAINED:
         done = f"{verdict.explained:,} of {done} explained"
+    assuming = f", assuming {verdict.assumed}" if verdict.assumed else ""
     rate = f", {verdict.explained / verdict.seconds:,.0f} events/s" if verdict.seconds > 0 else ""
     return (
-        f"{verdict.file}: {verdict.outcome.value}: {done}, {verdict.nodes} nodes, at most "
-        f"{verdict.most} candidate states, {verdict.seconds:.1f} s{rate}"
+        f"{verdict.file}: {verdict.outcome.value}{assuming}: {done}, {verdict.nodes} nodes, "
+        f"at most {verdict.most} candidate states, {verdict.seconds:.1f} s{rate}"
     )
 
 
@@ -125,6 +127,8 @@ def as_json(verdict: TraceResult) -> dict[str, Any]:
         "seconds": round(verdict.seconds, 3),
         "unexplained": None,
     }
+    if verdict.assumed:
+        value["assumed"] = verdict.assumed
     if event is not None:
         value["unexplained"] = {
             "line": None if event.place is None else event.place.line,
