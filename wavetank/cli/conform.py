@@ -10,6 +10,7 @@ examples:
   wavetank conform raft ~/src/raft           Run the test scripts of a checkout of etcd-io/raft
   wavetank conform apiserver requests.jsonl.gz
   wavetank conform etcd                      Compare the model with a running etcd
+  wavetank conform fresh --bin k8s/bin       Measure the agreement on new random inputs
 
 exit codes: 0 no difference, 1 a difference, 2 bad input, 3 undecided
 """
@@ -32,6 +33,6 @@ def add_to(commands: Any) -> None:
     """Add the command to the command line."""
     parser = commands.add_parser("conform", epilog=EPILOG)
     suites = parser.add_subparsers(dest="suite", metavar="SUITE", required=True)
-    for name in dict.fromkeys(SUITES.values()):
+    for name in dict.fromkeys((*SUITES.values(), "conform_fresh")):
         module: Any = import_module(f"wavetank.cli.{name}")
         module.add_to(suites)

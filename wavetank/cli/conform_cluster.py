@@ -4,11 +4,18 @@ from __future__ import annotations
 
 import argparse
 import sys
+from collections.abc import Sequence
 from itertools import cycle, islice
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, check_themes, run_suite
+from wavetank.cli.conform_report import (
+    JSON_LINES,
+    add_suite_parser,
+    check_counts,
+    check_themes,
+    run_suite,
+)
 from wavetank.cli.options import add_alias
 from wavetank.cli.terminal import status
 from wavetank.conform.json_lines import new_recording
@@ -77,26 +84,37 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _record(options: argparse.Namespace) -> None:
-    """Write the recording. After an interrupt it has the rounds that were complete."""
+    if options.script:
+        plots = _read_scripted_scenarios(options)
+    else:
+        check_counts(options, "scenarios", "rounds")
+        themes = options.theme or ()
+        plots = generate_scenarios(themes, options.seed, options.scenarios, options.rounds)
+    stories = record_cluster(plots, options.record, options.path, options.seed)
+    for story in stories if options.script else ():
+        for why in (why for each in story["rounds"] for why in each["refused"]):
+            print(f"{story['name']}: {why}", file=sys.stderr)
+
+
+def record_cluster(plots: Sequence[Any], folder: Path, path: Path, seed: int) -> list[Any]:
+    """Write and return the recording. After an interrupt it has the rounds that were complete."""
     from wavetank.conform.cluster.recorder import record_scenarios, run_control_plane
 
-    plots = _read_scripted_scenarios(options) if options.script else _generate_scenarios(options)
-    rounds, seed = sum(each.rounds for each in plots), options.seed
+    rounds = sum(each.rounds for each in plots)
     with (
-        new_recording(options.path) as stories,
+        new_recording(path) as stories,
         status("starting the control plane") as progress,
-        run_control_plane(options.record, plots[0].besides) as proxy,
+        run_control_plane(folder, plots[0].besides) as proxy,
     ):
         for so_far in record_scenarios(proxy, plots):
             stories[:] = so_far
             done = sum(len(each["rounds"]) for each in stories)
             progress(f"{done} of {rounds} rounds, seed {seed}")
     for plot, story in zip(plots, stories, strict=True):
-        notes = [why for each in story["rounds"] for why in each["refused"] if options.script]
         if len(story["rounds"]) < plot.rounds:
-            notes.append("ended early because the machine was overloaded")
-        for note in notes:
+            note = "ended early because the machine was overloaded"
             print(f"{story['name']}: {note}", file=sys.stderr)
+    return stories
 
 
 def _read_scripted_scenarios(options: argparse.Namespace) -> list[Any]:
@@ -111,16 +129,11 @@ def _read_scripted_scenarios(options: argparse.Namespace) -> list[Any]:
     return sorted(plots, key=lambda each: (each.alone, -each.rounds))
 
 
-def _generate_scenarios(options: argparse.Namespace) -> list[Any]:
+def generate_scenarios(themes: Sequence[str], seed: int, count: int, rounds: int) -> list[Any]:
+    """Return ``count`` random scenarios, cycling through these themes or else through all."""
     from wavetank.conform.cluster.themes import generate_scenario, load_themes
 
     known = load_themes()
-    if min(options.scenarios, options.rounds) < 1 or not 0 <= options.seed < 2**32:
-        raise BadInput(
-            "expected --scenarios and --rounds of at least 1, and a --seed from 0 to 2^32 - 1"
-        )
-    check_themes(options.theme or (), known)
-    about = islice(cycle(options.theme or known), options.scenarios)
-    return [
-        generate_scenario(theme, options.seed, at, options.rounds) for at, theme in enumerate(about)
-    ]
+    check_themes(themes, known)
+    about = islice(cycle(themes or known), count)
+    return [generate_scenario(theme, seed, at, rounds) for at, theme in enumerate(about)]

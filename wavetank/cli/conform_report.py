@@ -56,6 +56,15 @@ def check_themes(names: Iterable[str], known: Iterable[str]) -> None:
             )
 
 
+def check_counts(options: argparse.Namespace, *names: str) -> None:
+    """Raise :class:`BadInput` unless these options are at least 1 and ``--seed`` is in range."""
+    for name in names:
+        if (count := getattr(options, name)) < 1:
+            raise BadInput(f"--{name} {count}: expected a number of at least 1")
+    if not 0 <= options.seed < 2**32:
+        raise BadInput(f"--seed {options.seed}: expected a number from 0 to 2^32 - 1")
+
+
 def run_suite(suite: Suite[Any, Any], paths: Iterable[Path], options: argparse.Namespace) -> int:
     """Run the suite on these files or folders, print the report, and return the exit code."""
     with status("reading the recordings") as progress:

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import argparse
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite
+from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, check_counts, run_suite
+from wavetank.cli.terminal import status
+from wavetank.conform.json_lines import new_recording
 from wavetank.conform.suite import load_suite
 
 HELP = "Replay recorded decisions of kube-scheduler, plugin by plugin"
@@ -14,9 +17,10 @@ HELP = "Replay recorded decisions of kube-scheduler, plugin by plugin"
 EPILOG = """\
 examples:
   wavetank conform scheduler decisions.jsonl.gz --differences 50
+  wavetank conform scheduler new.jsonl.gz --record k8s/bin --seed 5
 
-A recorded decision has one pod, the nodes, pods, Services and PodDisruptionBudgets that
-kube-scheduler 1.20 saw, each plugin's result, and the preemption victims.
+A recording is a log of placements with each plugin's scores, as --record writes it, or a list of
+single decisions of kube-scheduler 1.20 with their preemption victims.
 
 exit codes: 0 no difference, 1 a difference, 2 bad input
 """
@@ -26,8 +30,38 @@ def add_to(suites: Any) -> None:
     """Add the suite to the command line."""
     parser = add_suite_parser(suites, "scheduler", HELP, EPILOG, run)
     parser.add_argument("path", type=Path, metavar="PATH", help=JSON_LINES)
+    group = parser.add_argument_group("recording")
+    group.add_argument(
+        "--record",
+        type=Path,
+        metavar="DIR",
+        help="Record the kube-apiserver and kube-scheduler in DIR first",
+    )
+    group.add_argument(
+        "--decisions", type=int, default=200, metavar="N", help="Schedule N pods (default: 200)"
+    )
+    group.add_argument(
+        "--seed", type=int, default=0, metavar="N", help="Seed the nodes and pods (default: 0)"
+    )
 
 
 def run(options: argparse.Namespace) -> int:
-    """Compare the model's decisions with the recorded ones."""
+    """Record first if requested, then compare the model's decisions with the recorded ones."""
+    if options.record is not None:
+        check_counts(options, "decisions")
+        record_scheduler(options.record, options.path, options.seed, options.decisions)
     return run_suite(load_suite("scheduler"), [options.path], options)
+
+
+def record_scheduler(folder: Path, path: Path, seed: int, count: int) -> None:
+    """Write the recording. After an interrupt it has the decisions that were complete."""
+    from wavetank.conform.scheduler.recorder import record_decisions
+
+    with (
+        new_recording(path) as lines,
+        status("starting kube-scheduler") as progress,
+        closing(record_decisions(folder, seed, count)) as recordings,
+    ):
+        for so_far in recordings:
+            lines[:] = [so_far]
+            progress(f"{len(so_far['decisions'])} of {count} decisions, seed {seed}")

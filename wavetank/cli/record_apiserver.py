@@ -8,7 +8,7 @@ from collections.abc import Callable, Generator
 from contextlib import closing
 from pathlib import Path
 
-from wavetank.cli.conform_report import check_themes
+from wavetank.cli.conform_report import check_counts, check_themes
 from wavetank.cli.terminal import status
 from wavetank.conform.json_lines import new_recording, read_json_lines
 from wavetank.model.apiserver.release import Release
@@ -68,8 +68,7 @@ def record(options: argparse.Namespace) -> None:
     path: Path = options.paths[0]
     if len(options.paths) > 1 or path.exists() or not path.parent.is_dir():
         raise BadInput(f"{path}: --record needs exactly one new file, in an existing directory")
-    if options.sequences < 1 or not 0 <= options.seed < 2**32:
-        raise BadInput("expected --sequences of at least 1, and a --seed from 0 to 2^32 - 1")
+    check_counts(options, "sequences")
     check_themes(options.theme or (), THEMES)
     themes = options.theme or [name for name in THEMES if options.etcd or name != "watches"]
     if "watches" in themes and not options.etcd:
@@ -90,11 +89,30 @@ def record(options: argparse.Namespace) -> None:
             ) as server:
                 yield from record_cases(server, group)
 
-    with status("starting kube-apiserver") as progress, closing(lines()) as recorded_lines:
+    _append_lines(
+        path, lines(), f"{len(cases) or options.sequences} sequences, seed {options.seed}"
+    )
+
+
+def record_random_requests(folder: Path, path: Path, seed: int, count: int) -> None:
+    """Record the kube-apiserver in this folder, on every theme that works with any etcd."""
+    from wavetank.conform.kubernetes.record.real_server import run_api_server
+    from wavetank.conform.kubernetes.record.themes import THEMES, record_sequences
+
+    def lines() -> Generator[str, None, None]:
+        with run_api_server(str(folder / "kube-apiserver")) as server:
+            themes = [name for name in THEMES if name != "watches"]
+            yield from record_sequences(server, themes, seed, count)
+
+    _append_lines(path, lines(), f"{count} sequences, seed {seed}")
+
+
+def _append_lines(path: Path, lines: Generator[str, None, None], total: str) -> None:
+    with status("starting kube-apiserver") as progress, closing(lines) as recorded_lines:
         for done, line in enumerate(recorded_lines, 1):
             with path.open("ab") as file:
                 file.write(gzip.compress(line.encode()) if path.suffix == ".gz" else line.encode())
-            progress(f"{done} of {len(cases) or options.sequences} sequences, seed {options.seed}")
+            progress(f"{done} of {total}")
 
 
 def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:

@@ -132,6 +132,10 @@ class Suite(ABC, Generic[C, R]):
         """Return a file's checks for mutation testing. Each returns "" if it passes."""
         return [partial(self.locate_difference, case) for case in self.read(path)]
 
+    def agreement(self, report: Report[C, R]) -> tuple[int, int]:
+        """Return the number of comparisons that agree, and the number of all."""
+        return len(report.results) - len(report.differing), len(report.results)
+
     def table(self, report: Report[C, R]) -> list[dict[str, Any]]:
         """Return the rows of the table of counts, each by column name. May be empty."""
         return []

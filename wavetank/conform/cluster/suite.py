@@ -49,8 +49,14 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
         ]
 
     def summary(self, report: Report[Any, ScenarioResult]) -> str:
-        rounds = sum(counts["agree"] for counts in _count_by_theme(report).values())
-        return f"{format_count(rounds, 'round')} agree; {super().summary(report)}"
+        agree, total = self.agreement(report)
+        some = f"{agree:,} of " if agree < total else ""
+        return f"{some}{format_count(total, 'round')} agree; {super().summary(report)}"
+
+    def agreement(self, report: Report[Any, ScenarioResult]) -> tuple[int, int]:
+        """Count rounds. Those from a scenario's first difference on do not agree."""
+        agree = sum(counts["agree"] for counts in _count_by_theme(report).values())
+        return agree, sum(len(story["rounds"]) for story, _ in report.runs)
 
     def as_json(self, report: Report[Any, ScenarioResult]) -> Any:
         return {"by_theme": _count_by_theme(report)} | super().as_json(report)

@@ -166,10 +166,8 @@ def _is_ready(server: RealApiServer) -> bool:
     return False
 
 
-def require_programs(folder: Path, *names: str) -> None:
-    """Raise ``BadInput`` unless the folder given with ``--record`` contains these programs."""
+def require_programs(folder: Path, *names: str, flag: str = "--record") -> None:
+    """Raise ``BadInput`` unless the folder given with ``flag`` contains these programs."""
     for name in names:
         if not (folder / name).is_file():
-            raise BadInput(
-                f"--record {folder}: expected a directory that contains the {name} binary"
-            )
+            raise BadInput(f"{flag} {folder}: expected a directory that contains the {name} binary")
