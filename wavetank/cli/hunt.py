@@ -106,7 +106,7 @@ MODEL_HUNT_OPTIONS = (
     "html",
     *("refine", "no_hints", "coverage"),
 )
-"""Options that are supported neither with ``--tour`` nor with ``--operator``."""
+"""Options that ``--tour`` does not support. ``--operator`` supports two of them."""
 
 
 def add_to(commands: Any) -> None:
@@ -143,6 +143,13 @@ def add_to(commands: Any) -> None:
         metavar="FILE",
         help="Test a real operator: a Python file or module that uses kopf or defines "
         "`async def main()`",
+    )
+    add(
+        "--script",
+        type=Path,
+        metavar="FILE",
+        help="With --operator, perform the user operations in this YAML file (default: generate "
+        "them from the manifests)",
     )
     add(
         "--tour", action="store_true", help="Run the demo: find six real bugs, and test every model"
@@ -213,11 +220,14 @@ def run(options: argparse.Namespace) -> int:
     """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
     if options.operator:
-        reject_options(options, "--operator", (*MODEL_HUNT_OPTIONS, "tour"))
+        unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in ("invariant", "findings")]
+        reject_options(options, "--operator", (*unsupported, "tour"))
         options.manifests, settings = _split_words(options.words)
         if settings:
             raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
         return hunt_operator(options)
+    if options.script is not None:
+        raise BadInput("--script needs --operator")
     if options.tour:
         others = ("timeout", "steps", "budget", "faults", "without")
         reject_options(options, "--tour", (*MODEL_HUNT_OPTIONS, *others))

@@ -5,11 +5,12 @@ from __future__ import annotations
 import argparse
 import json
 from collections.abc import Sequence
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
 from wavetank.cli.options import budget_of, parse_fault_kinds, trace_folder_of, warn
-from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result
+from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
 from wavetank.extensions import invariant_named
 from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.invariants.plurals import format_count
@@ -21,7 +22,9 @@ from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 
 MAX_TIMELINE_LINES = 24
-"""Maximum number of timeline lines printed. A longer timeline is cut in the middle."""
+"""Maximum number of timeline lines printed. Those near faults and user operations are kept."""
+
+MAX_LISTED_REFUSALS = 4
 
 
 def _import_runner() -> Any:
@@ -44,6 +47,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
     """Hunt for a bug in the operator, print the result and save any counterexample."""
     runner = _import_runner()
     from wavetank.operators.program import OperatorProgram
+    from wavetank.operators.script import read_script
     from wavetank.serve.cluster import load_cluster_config
     from wavetank.serve.fault_schedule import FAULT_TYPES
 
@@ -56,10 +60,22 @@ def hunt_operator(options: argparse.Namespace) -> int:
     budget = budget_of(options, DEFAULT_BUDGET)
     folder = trace_folder_of(options)
     config = load_cluster_config(options.manifests)
-    result = runner.OperatorHunt(OperatorProgram(options.operator), config, without).go(
-        budget, options.seed
+    user = None if options.script is None else read_script(options.script, config)
+    hunt = runner.OperatorHunt(
+        OperatorProgram(options.operator),
+        config,
+        without,
+        user=user,
+        invariants=_selected_invariants(options.invariant),
     )
-    kept = save_traces((result.found.trace,) if result.found else (), folder)
+    with status(f"{options.operator}: starting") as show:
+        result = hunt.go(
+            budget,
+            options.seed,
+            options.findings or 1,
+            lambda: show(f"{options.operator}: {hunt.runs:,} runs, {hunt.steps:,} steps"),
+        )
+    kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
     if options.format == "json":
         print(json.dumps(_to_json(result, kept), indent=2))
     else:
@@ -69,31 +85,51 @@ def hunt_operator(options: argparse.Namespace) -> int:
     return _exit_code(result)
 
 
+def _selected_invariants(text: str | None) -> tuple[str, ...] | None:
+    """Return the invariants in a comma-separated list, or None for all. Raises ``BadInput``."""
+    if text is None:
+        return None
+    return tuple(invariant_named(layer_named("served"), n.strip()).name for n in text.split(","))
+
+
 def _exit_code(result: Any) -> int:
     if result.found:
         return 1
     if result.interrupted:
         return 130
-    return 3 if result.differs else 0
+    return 3 if result.differs or result.undecided else 0
 
 
 def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
-    if result.found is not None:
-        _print_timeline(result.found.outcome.tank.story)
-        _print_violation(result.found.trace.invariant, result.found.trace.evidence)
-        if kept.paths[0] is not None:
-            command = replay_command(result.found.trace, kept.paths[0])
-            print_line(f"  saved: {kept.paths[0]}")
+    for found, path in zip(result.counterexamples, kept.paths, strict=True):
+        _print_timeline(found.outcome.tank.story)
+        _print_violation(found.trace.invariant, found.trace.evidence)
+        if path is not None:
+            command = replay_command(found.trace, path)
+            print_line(f"  saved: {path}")
             print_line(f"  replay it: {command}")
             print_line(f"  retest after a fix: {command} --operator {operator}")
+    if result.refused:
+        more = len(result.refused) - MAX_LISTED_REFUSALS
+        warn(
+            "the operator can reach only the simulated API server; blocked its attempts to "
+            + ", ".join(result.refused[:MAX_LISTED_REFUSALS])
+            + (f", and {more} more" if more > 0 else "")
+        )
+    if result.undecided:
+        print_line(
+            f"the final state of {format_count(result.undecided, 'run')} was not judged: the "
+            "operator was still waiting for something that is blocked, or sent too many requests"
+        )
     if result.differs:
         print_line(
             f"the operator is not deterministic; a second run differs: {result.differs}",
             style="bold",
         )
-    found = "no violation found" if result.found is None else "1 counterexample"
+    count = len(result.counterexamples)
+    summary = format_count(count, "counterexample") if count else "no violation found"
     print_result(
-        f"{VERDICTS[_exit_code(result)]}: {found} (operator {operator}; "
+        f"{VERDICTS[_exit_code(result)]}: {summary} (operator {operator}; "
         f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
         f"{result.seconds:.1f} s)"
     )
@@ -102,13 +138,19 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
 def _print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
     """Print the timeline of events, in simulated seconds."""
     lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
+    shown = set(range(len(lines)))
     if len(lines) > MAX_TIMELINE_LINES and not is_verbose():
-        left_out = len(lines) - MAX_TIMELINE_LINES
-        lines[MAX_TIMELINE_LINES - 4 : -4] = [
-            f"{'...':>8}    {format_count(left_out, 'line')} omitted (--verbose shows them)"
-        ]
-    for line in lines:
-        print_line(line)
+        causes = [i for i, (_, text) in enumerate(timeline) if text.startswith(("  !", "a user"))]
+        errors = {text: i for i, (_, text) in enumerate(timeline) if " raises " in text}
+        near = (*causes, *errors.values(), len(lines) - 1)
+        by_distance = sorted(shown, key=lambda i: min(abs(i - each) for each in near))
+        shown = {*by_distance[:MAX_TIMELINE_LINES], *causes}
+    for is_shown, group in groupby(range(len(lines)), shown.__contains__):
+        part = [lines[index] for index in group]
+        if not is_shown and len(part) > 1:
+            part = [f"{'...':>8}    {len(part)} lines omitted (--verbose shows them)"]
+        for line in part:
+            print_line(line)
 
 
 def _print_violation(name: str, evidence: Sequence[str]) -> None:
@@ -119,20 +161,24 @@ def _print_violation(name: str, evidence: Sequence[str]) -> None:
 
 
 def _to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
-    found = result.found
+    found = [
+        {
+            "invariant": each.trace.invariant,
+            "evidence": list(each.trace.evidence),
+            "story": [words for _, words in each.outcome.tank.story],
+        }
+        for each in result.counterexamples
+    ]
     return {
         "runs": result.runs,
         "steps": result.steps,
         "seconds": round(result.seconds, 3),
         "interrupted": result.interrupted,
         "differs": result.differs,
-        "counterexample": None
-        if found is None
-        else {
-            "invariant": found.trace.invariant,
-            "evidence": list(found.trace.evidence),
-            "story": [words for _, words in found.outcome.tank.story],
-        },
+        "undecided": result.undecided,
+        "blocked": list(result.refused),
+        "counterexample": found[0] if found else None,
+        "counterexamples": found,
         "saved": [str(path) for path in kept.saved],
     }
 
@@ -156,5 +202,8 @@ def replay_operator(trace: Trace, path: Path, operator: str) -> int:
         if is_quiet():
             print_result(f"{path}: {rerun.broken} is violated")
         return 1
+    if not rerun.is_decided:
+        print_result(f"{path}: undecided: the operator did not finish, so its end was not judged")
+        return 3
     print_result(f"{path}: {trace.invariant} holds now")
     return 0
