@@ -149,9 +149,7 @@ def _replay(
         if number == foreign_write_at:
             server.answer(_FOREIGN_WRITE)
         if step.method == OTHERS:
-            until = _params(step, names).get("resourceVersion", "")
-            for _ in range(min(int(until) - server.revision, 100) if until.isdecimal() else 0):
-                server.answer(_FOREIGN_WRITE)
+            _write_until(server, _revision_of(step, names))
             continue
         if step.method == COMPACT:
             server.forget()
@@ -185,7 +183,7 @@ def _replay(
             response = (
                 _require_in_process(server).finish(held.pop())
                 if is_held
-                else server.answer(request)
+                else _answer(server, request, sequence.steps[number + 1 : number + 2], names)
             )
             if not number:
                 names.base = server.revision
@@ -220,6 +218,34 @@ def _replay(
                 RequestResult(sequence.name, number, *called, *_watch_outputs(step, seen, names))
             )
     return tuple(outcomes)
+
+
+def _revision_of(others: Step, names: NameMapping) -> int:
+    """Return the model's revision up to which the real server's controllers have written."""
+    until = _params(others, names).get("resourceVersion", "")
+    return int(until) if until.isdecimal() else 0
+
+
+def _write_until(server: Server, revision: int) -> None:
+    for _ in range(min(revision - server.revision, 100)):
+        server.answer(_FOREIGN_WRITE)
+
+
+def _answer(
+    server: Server, request: HttpRequest, following: Iterable[Step], names: NameMapping
+) -> HttpResponse:
+    """Return the response to a request, with the real server's unmodelled writes in their place.
+
+    Between storing a CustomResourceDefinition and establishing it, a real server accepts its names
+    and registers an APIService for each version. The model makes neither write.
+    """
+    defines = request.method == "POST" and request.path.endswith("/customresourcedefinitions")
+    others = next((each for each in following if each.method == OTHERS), None)
+    if not defines or others is None or not isinstance(server, StandaloneApiServer):
+        return server.answer(request)
+    establishing = server.hold(request, "customresourcedefinitions", after=1)
+    _write_until(server, _revision_of(others, names) - 1)
+    return server.finish(establishing)
 
 
 def _require_in_process(server: Server) -> StandaloneApiServer:

@@ -51,15 +51,19 @@ class StandaloneApiServer:
         """Handle a request, making all its writes at once, and return the response."""
         return self.finish(begin(serve, request, self.now, self.release, self.admission))
 
-    def hold(self, request: HttpRequest, key: str) -> Running:
-        """Run a request's handler until it is about to write a key that contains ``key``."""
+    def hold(self, request: HttpRequest, key: str, after: int = 0) -> Running:
+        """Run a request's handler until it is about to write a key that contains ``key``.
+
+        The first ``after`` such writes go through.
+        """
         running: Any = begin(serve, request, self.now, self.release, self.admission)
         while True:
             handled = ask_itself(Handled(running, self.mint), self.cache)
             running, self.mint = handled.running, handled.mint
             pending: Any = running.asked if isinstance(running, Waiting) else None
             writes: Any = pending.success if isinstance(pending, Txn) else ()
-            if pending is None or any(key in each.key for each in writes):
+            after -= any(key in each.key for each in writes)
+            if pending is None or after < 0:
                 self.follow()
                 return handled.running
             self.store, reply = self.store.do(pending)
