@@ -8,8 +8,11 @@ BIN := $(VENV)/bin
 LAID_OUT := build/checked
 BASE := $(VENV)/.base
 READY := $(VENV)/.ready
+PROGRAMS := build/programs
+NODE_CLIENT := build/node/node_modules/@kubernetes/client-node
+OPERATORS := build/operators
 
-.PHONY: hunt test check docs mutants clean
+.PHONY: hunt test programs real-programs check docs mutants clean
 
 hunt: $(BASE)  ## Find real bugs, print one counterexample, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
@@ -17,6 +20,14 @@ hunt: $(BASE)  ## Find real bugs, print one counterexample, and test every model
 test: export PYTHONDONTWRITEBYTECODE =  # or every test process compiles the model again
 test: $(READY)  ## Run all tests and saved traces, on all cores
 	$(BIN)/python -m pytest -n auto --dist worksteal
+
+programs: $(PROGRAMS)/.ready $(NODE_CLIENT)  ## Install helm, a control plane and the Node client
+
+# Dask's operator pins its own dependencies, so it gets an environment of its own.
+real-programs: programs  ## Run all tests of real programs, including the slow ones
+	@$(MAKE) --no-print-directory VENV=$(OPERATORS) $(OPERATORS)/.dask
+	WAVETANK_REAL_PROGRAMS=1 $(OPERATORS)/bin/python -m pytest -rs \
+	  $$(grep -rlE --include='test_*.py' 'import.*real_programs|real_programs import' tests)
 
 docs: $(READY)  ## Generate docs/reference/
 	@for generator in tools/*_reference.py; do echo $$generator; $(BIN)/python $$generator || exit 1; done
@@ -37,12 +48,35 @@ check: $(READY)  ## Check formatting, lint, types and import directions
 
 .venv: $(READY)
 
-# $(call install,REQUIREMENT). pip does not precompile, which would take as long as the rest.
+# Without micromamba or npm, the tests of these programs are skipped.
+$(PROGRAMS)/.ready:
+	@if command -v micromamba >/dev/null 2>&1; then \
+	  echo "Installing helm and Kubernetes 1.34.3 into $(PROGRAMS)" && \
+	  micromamba create --yes --quiet --prefix "$(abspath $(PROGRAMS))" \
+	    --override-channels --channel conda-forge kubernetes-helm kubernetes-server=1.34.3 && \
+	  touch $@; \
+	else \
+	  echo "micromamba not found: not installing helm, kube-scheduler and kube-controller-manager"; \
+	fi
+
+$(NODE_CLIENT):
+	@if command -v npm >/dev/null 2>&1; then \
+	  mkdir -p build/node && npm install --prefix build/node --no-audit --no-fund --ignore-scripts \
+	    --save-exact @kubernetes/client-node@1.4.0; \
+	else \
+	  echo "npm not found: not installing the Node client"; \
+	fi
+
+$(VENV)/.dask: $(READY)
+	$(call install,.[dev],dask-kubernetes==2026.3.0)
+	@touch $@
+
+# $(call install,PROJECT,PACKAGES). pip does not precompile, which would take as long as the rest.
 define install
 @if command -v uv >/dev/null 2>&1; then \
-  uv pip install --quiet --python $(BIN)/python -e '$(1)'; \
+  uv pip install --quiet --python $(BIN)/python -e '$(1)' $(2); \
 else \
-  $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile -e '$(1)'; \
+  $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile -e '$(1)' $(2); \
 fi
 endef
 
