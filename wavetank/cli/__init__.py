@@ -162,11 +162,20 @@ def check_command_name(name: str) -> None:
         )
 
 
+def _has_operator_command(arguments: Sequence[str]) -> bool:
+    """Return whether an operator's command follows the ``--``, and not manifests or traces."""
+    place = list(arguments).index("--")
+    if arguments[0] not in ("hunt", "replay") or "--operator" not in arguments[:place]:
+        return False
+    following = map(Path, arguments[place + 1 : place + 2])
+    return not any(each.is_dir() or each.suffix in (".yaml", ".yml", ".json") for each in following)
+
+
 def _parse_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     if arguments and arguments[0] == "--":
         return _parse_arguments(arguments[1:])
     first = arguments[0] if arguments else ""
-    if first in WRAPPER_COMMANDS and "--" in arguments:
+    if "--" in arguments and (first in WRAPPER_COMMANDS or _has_operator_command(arguments)):
         place = list(arguments).index("--")
         options = _parse_strictly(build_parser(first), arguments[:place])
         options.after_dashes = list(arguments[place + 1 :])

@@ -16,6 +16,7 @@ from attrs import asdict, evolve
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.operator import hunt_operator
+from wavetank.cli.operator_process import add_process_options, has_command, hunt_process
 from wavetank.cli.options import (
     DEFAULT_TRACE_DIR,
     add_alias,
@@ -83,6 +84,7 @@ examples:
   wavetank hunt --model raft --with my_invariants.py
   wavetank hunt --model full --timeout 10m --jobs 8
   wavetank hunt --operator my_operator.py k8s/
+  wavetank hunt --operator k8s/ -- ./manager --kubeconfig {kubeconfig}
 
 The same seed produces the same runs. --timeout only decides where they stop; it also limits
 shrinking, which gets at least a few seconds.
@@ -115,7 +117,7 @@ def add_to(commands: Any) -> None:
         "hunt",
         description="Run random simulations of a model until an invariant is violated. The "
         "counterexample is shrunk, printed and saved as a trace.",
-        usage="%(prog)s [PATH...] [NAME=VALUE...] [options]",
+        usage="%(prog)s [PATH...] [NAME=VALUE...] [options] [-- COMMAND...]",
         epilog=EPILOG,
     )
     add = parser.add_argument
@@ -140,9 +142,11 @@ def add_to(commands: Any) -> None:
     add_seed_option(parser)
     add(
         "--operator",
+        nargs="?",
+        const="",
         metavar="FILE",
         help="Test a real operator: a Python file or module that uses kopf or defines "
-        "`async def main()`",
+        "`async def main()`, or else the COMMAND after --",
     )
     add(
         "--script",
@@ -160,6 +164,7 @@ def add_to(commands: Any) -> None:
     add_restriction_options(parser)
     add_alias(parser, "--without", action="append", default=[])
     _add_search_options(parser.add_argument_group("search"))
+    add_process_options(parser)
     add_namespace_option(parser)
     parser.set_defaults(run=run)
 
@@ -219,13 +224,16 @@ def _add_search_options(group: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
-    if options.operator:
+    is_process = has_command(options)
+    if is_process and options.operator:  # argparse took the first path for the option's value
+        options.words.insert(0, options.operator)
+    if options.operator is not None:
         unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in ("invariant", "findings")]
         reject_options(options, "--operator", (*unsupported, "tour"))
         options.manifests, settings = _split_words(options.words)
         if settings:
             raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
-        return hunt_operator(options)
+        return hunt_process(options) if is_process else hunt_operator(options)
     if options.script is not None:
         raise BadInput("--script needs --operator")
     if options.tour:

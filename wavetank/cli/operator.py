@@ -27,7 +27,7 @@ MAX_TIMELINE_LINES = 24
 MAX_LISTED_REFUSALS = 4
 
 
-def _import_runner() -> Any:
+def import_runner() -> Any:
     """Import and return the module that runs operators.
 
     Raises ``BadInput`` if a package of the ``operator`` extra is missing.
@@ -45,18 +45,12 @@ def _import_runner() -> Any:
 
 def hunt_operator(options: argparse.Namespace) -> int:
     """Hunt for a bug in the operator, print the result and save any counterexample."""
-    runner = _import_runner()
+    runner = import_runner()
     from wavetank.operators.program import OperatorProgram
     from wavetank.operators.script import read_script
     from wavetank.serve.cluster import load_cluster_config
-    from wavetank.serve.fault_schedule import FAULT_TYPES
 
-    known = sorted({way.what for ways in FAULT_TYPES.values() for way in ways})
-    injected = parse_fault_kinds("all" if options.faults is None else options.faults, known)
-    for name in options.without:
-        if name not in known:
-            raise BadInput(f"--without {name}: unknown fault; choose from: {', '.join(known)}")
-    without = (*options.without, *(name for name in known if name not in injected))
+    without = excluded_faults(options)
     budget = budget_of(options, DEFAULT_BUDGET)
     folder = trace_folder_of(options)
     config = load_cluster_config(options.manifests)
@@ -66,7 +60,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
         config,
         without,
         user=user,
-        invariants=_selected_invariants(options.invariant),
+        invariants=selected_invariants(options.invariant),
     )
     with status(f"{options.operator}: starting") as show:
         result = hunt.go(
@@ -77,7 +71,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
         )
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
     if options.format == "json":
-        print(json.dumps(_to_json(result, kept), indent=2))
+        print(json.dumps(result_to_json(result, kept), indent=2))
     else:
         _print_result(options.operator, result, kept)
     if kept.complaint:
@@ -85,7 +79,19 @@ def hunt_operator(options: argparse.Namespace) -> int:
     return _exit_code(result)
 
 
-def _selected_invariants(text: str | None) -> tuple[str, ...] | None:
+def excluded_faults(options: argparse.Namespace) -> tuple[str, ...]:
+    """Return the fault types that ``--faults`` leaves out. Raises ``BadInput``."""
+    from wavetank.serve.fault_schedule import FAULT_TYPES
+
+    known = sorted({way.what for ways in FAULT_TYPES.values() for way in ways})
+    injected = parse_fault_kinds("all" if options.faults is None else options.faults, known)
+    for name in options.without:
+        if name not in known:
+            raise BadInput(f"--without {name}: unknown fault; choose from: {', '.join(known)}")
+    return (*options.without, *(name for name in known if name not in injected))
+
+
+def selected_invariants(text: str | None) -> tuple[str, ...] | None:
     """Return the invariants in a comma-separated list, or None for all. Raises ``BadInput``."""
     if text is None:
         return None
@@ -102,8 +108,8 @@ def _exit_code(result: Any) -> int:
 
 def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
-        _print_timeline(found.outcome.tank.story)
-        _print_violation(found.trace.invariant, found.trace.evidence)
+        print_timeline(found.outcome.tank.story)
+        print_violation(found.trace.invariant, found.trace.evidence)
         if path is not None:
             command = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
@@ -135,7 +141,7 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
     )
 
 
-def _print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
+def print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
     """Print the timeline of events, in simulated seconds."""
     lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
     shown = set(range(len(lines)))
@@ -153,14 +159,14 @@ def _print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
             print_line(line)
 
 
-def _print_violation(name: str, evidence: Sequence[str]) -> None:
+def print_violation(name: str, evidence: Sequence[str]) -> None:
     invariant = invariant_named(layer_named("served"), name)
     print_line(f"{name} is violated: {invariant.doc}", style="bold red")
     for sentence in evidence:
         print_line(f"    {sentence}")
 
 
-def _to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
+def result_to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
     found = [
         {
             "invariant": each.trace.invariant,
@@ -185,12 +191,12 @@ def _to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
 
 def replay_operator(trace: Trace, path: Path, operator: str) -> int:
     """Run the operator through the events of a trace, and compare its requests with the trace."""
-    runner = _import_runner()
+    runner = import_runner()
     from wavetank.operators.plan import plan_of
     from wavetank.operators.program import OperatorProgram
 
     rerun = runner.replay_with_operator(OperatorProgram(operator), trace, plan_of(trace, str(path)))
-    _print_timeline(rerun.outcome.tank.story)
+    print_timeline(rerun.outcome.tank.story)
     if rerun.differs:
         print_line(f"the operator's requests differ from the trace: {rerun.differs}", style="bold")
     else:
@@ -198,7 +204,7 @@ def replay_operator(trace: Trace, path: Path, operator: str) -> int:
             f"the operator made the same {format_count(rerun.requests, 'request')} as in the trace"
         )
     if rerun.broken:
-        _print_violation(rerun.broken, rerun.evidence)
+        print_violation(rerun.broken, rerun.evidence)
         if is_quiet():
             print_result(f"{path}: {rerun.broken} is violated")
         return 1

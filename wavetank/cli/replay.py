@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.operator import replay_operator
+from wavetank.cli.operator_process import add_process_options, has_command, replay_process
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wait_for_enter
 from wavetank.defects.bank import put_back
@@ -66,7 +67,14 @@ def add_to(commands: Any) -> None:
         action="store_true",
         help="Find and save an equivalent trace for the current model",
     )
-    add("--operator", metavar="OPERATOR", help="Run this operator against the trace's events")
+    add(
+        "--operator",
+        nargs="?",
+        const="",
+        metavar="OPERATOR",
+        help="Run this Python operator, or else the COMMAND after --, against the trace's events",
+    )
+    add_process_options(parser, is_hunt=False)
     add_format_option(parser)
     add_extension_option(parser)
     parser.set_defaults(run=run)
@@ -100,6 +108,8 @@ def _replay_file(path: Path, options: argparse.Namespace) -> int:
     trace = read_trace(path)
     if options.rebase:
         return _rebase(trace, path)
+    if has_command(options):
+        return replay_process(trace, path, options)
     if options.operator:
         return replay_operator(trace, path, options.operator)
     outcome = replay(trace)

@@ -1,0 +1,185 @@
+"""``hunt --operator -- COMMAND`` and ``replay --operator -- COMMAND``: test an operator process."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import shlex
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from wavetank.cli.operator import (
+    excluded_faults,
+    import_runner,
+    print_timeline,
+    print_violation,
+    result_to_json,
+    selected_invariants,
+)
+from wavetank.cli.options import (
+    budget_of,
+    positive_int,
+    seconds,
+    trace_folder_of,
+    warn_if_unsaved,
+)
+from wavetank.cli.terminal import logged_status, print_line, print_result
+from wavetank.invariants.plurals import format_count
+from wavetank.report.terminal import replay_command
+from wavetank.report.verdicts import VERDICTS
+from wavetank.support.errors import BadInput
+from wavetank.traces.saving import SaveResult, save_traces
+from wavetank.traces.trace import Trace
+
+if TYPE_CHECKING:
+    from wavetank.operators.hunt import OperatorHuntResult
+    from wavetank.operators.process.hunt import ProcessHunt
+
+DEFAULT_PROCESS_BUDGET = "2m"
+
+
+def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True) -> None:
+    """Add the options that apply only to ``--operator -- COMMAND``."""
+    add = parser.add_argument_group("with --operator -- COMMAND").add_argument
+    add(
+        "--patience",
+        type=seconds,
+        metavar="TIME",
+        help="Report a wrong final state only after the operator has been idle for this long; "
+        "choose more than its longest retry delay (default: 10s)",
+    )
+    if is_hunt:
+        add(
+            "--runs",
+            type=positive_int,
+            metavar="N",
+            help=f"Stop after N runs (default: after {DEFAULT_PROCESS_BUDGET})",
+        )
+        add(
+            "--controllers",
+            metavar="NAME,...",
+            help="Run these built-in controllers, as in `wavetank serve`: '*,-deployment' leaves "
+            "Deployments to the operator (default: *)",
+        )
+    parser.set_defaults(after_dashes=[])
+
+
+def has_command(options: argparse.Namespace) -> bool:
+    """Return whether the operator is a command. Raises ``BadInput`` if the options do not fit."""
+    if options.after_dashes:
+        return True
+    if options.operator == "":
+        raise BadInput("--operator needs a Python file or module, or a command after --")
+    for name in ("patience", "runs", "controllers"):
+        if getattr(options, name, None) is not None:
+            raise BadInput(f"--{name} needs --operator with a command after --")
+    return False
+
+
+def hunt_process(options: argparse.Namespace) -> int:
+    """Hunt for a bug in the command, print the result and save any counterexample."""
+    import_runner()
+    from wavetank.operators.process.hunt import DEFAULT_PATIENCE_S, ProcessHunt
+    from wavetank.operators.script import read_script
+    from wavetank.serve.cluster import load_cluster_config
+    from wavetank.serve.controller_selection import with_controllers
+
+    if any(path.endswith(".py") for path in options.manifests):
+        raise BadInput("--operator takes either a Python file or a command after --, not both")
+    without = excluded_faults(options)
+    budget = budget_of(options, None if options.runs else DEFAULT_PROCESS_BUDGET)
+    folder = trace_folder_of(options)
+    config = load_cluster_config(options.manifests)
+    if options.controllers is not None:
+        config = with_controllers(config, options.controllers)
+    hunt = ProcessHunt(
+        options.after_dashes,
+        config,
+        without,
+        user=None if options.script is None else read_script(options.script, config),
+        invariants=selected_invariants(options.invariant),
+        patience=options.patience or DEFAULT_PATIENCE_S,
+        max_runs=options.runs,
+    )
+    label = f"{hunt.runner.name}, seed {options.seed}"
+    with logged_status(f"{label}: starting") as show:
+        hunt.on_run = lambda phase: show(f"{label}: {phase}, {format_count(hunt.runs, 'run')}")
+        result = hunt.go(budget, options.seed, options.findings or 1)
+    kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
+    is_open = result.undecided or hunt.unrepeated
+    code = 1 if result.found else 130 if result.interrupted else 3 if is_open else 0
+    if options.format == "json":
+        data = result_to_json(result, kept)
+        for entry, found in zip(data["counterexamples"], result.counterexamples, strict=True):
+            count = hunt.repetitions[found.trace.invariant, found.plan]
+            entry |= {"repeated": count.violated, "repetitions": count.runs}
+        print(json.dumps(data | {"seed": options.seed, "unrepeated": hunt.unrepeated}, indent=2))
+    else:
+        _print_details(hunt, result, kept, options.after_dashes)
+        number = len(result.counterexamples)
+        summary = format_count(number, "counterexample") if number else "no violation found"
+        print_result(
+            f"{VERDICTS[code]}: {summary} (operator {label}; {format_count(result.runs, 'run')}, "
+            f"{format_count(result.steps, 'step')}, {result.seconds:.1f} s)"
+        )
+    warn_if_unsaved(kept)
+    return code
+
+
+def _print_details(
+    hunt: ProcessHunt, result: OperatorHuntResult, kept: SaveResult, command: list[str]
+) -> None:
+    for found, path in zip(result.counterexamples, kept.paths, strict=True):
+        print_timeline(found.outcome.tank.story)
+        print_violation(found.trace.invariant, found.trace.evidence)
+        for reason in found.outcome.ended[-1:]:
+            for line in reason.splitlines():
+                print_line(f"  {line}")
+        print_line(
+            f"  repeated in {hunt.repetitions[found.trace.invariant, found.plan]} runs, with "
+            f"--patience {hunt.patience:g}s; later retries are not seen"
+        )
+        if path is not None:
+            replay = replay_command(found.trace, path)
+            print_line(f"  saved: {path}")
+            print_line(f"  replay it: {replay}")
+            print_line(f"  retest after a fix: {replay} --operator -- {shlex.join(command)}")
+    for each in dict.fromkeys(hunt.unrepeated):
+        print_line(f"seen in one run, but in none of its repetitions: {each}")
+    if result.undecided:
+        print_line(
+            f"the final state of {format_count(result.undecided, 'run')} was not judged: the "
+            "operator did not become idle in time; try a larger --patience or a less busy machine"
+        )
+
+
+def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:
+    """Run the command several times with the user operations and faults of a trace."""
+    import_runner()
+    from wavetank.operators.plan import plan_of
+    from wavetank.operators.process.hunt import DEFAULT_PATIENCE_S, ProcessHunt
+    from wavetank.operators.script import ScriptedUser
+
+    if options.operator:
+        raise BadInput("--operator takes either a Python file or a command after --, not both")
+    plan = plan_of(trace, str(path))
+    hunt = ProcessHunt(
+        options.after_dashes,
+        trace.config,
+        user=ScriptedUser(plan.errands, trace.config.objects),
+        patience=options.patience or DEFAULT_PATIENCE_S,
+    )
+    with logged_status(f"{hunt.runner.name}: starting") as show:
+        hunt.on_run = lambda _: show(f"{hunt.runner.name}: {format_count(hunt.runs, 'run')}")
+        outcome = hunt.repeat(plan, trace.invariant)
+    count = hunt.repetitions[trace.invariant, plan]
+    if outcome is not None:
+        print_timeline(outcome.tank.story)
+        print_violation(trace.invariant, outcome.tank.evidence(trace.invariant))
+        print_result(f"{path}: {trace.invariant} is violated in {count} runs")
+        return 1
+    if hunt.undecided:
+        print_result(f"{path}: undecided: the operator did not become idle in time")
+        return 3
+    print_result(f"{path}: {trace.invariant} holds now, in {count.runs} runs")
+    return 0

@@ -1,0 +1,135 @@
+"""The operator's processes: their environment, whether they are asleep, and killing all of them."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import site
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from time import monotonic
+from typing import NamedTuple
+
+from wavetank.serve.cluster import build_kubeconfig
+from wavetank.support.interrupts import defer_interrupts
+from wavetank.support.processes import Process, run_program
+from wavetank.support.watchdog import release, watch
+
+KUBECONFIG_PLACEHOLDER = "{kubeconfig}"
+
+_CLUSTER_VARIABLES = ("KUBERNETES_SERVICE_", "KUBERNETES_PORT", "KUBERNETES_MASTER", "HELM_KUBE")
+"""Prefixes of the environment variables that name another cluster."""
+
+_PROC = Path("/proc")
+_RESCAN_S = 0.5
+"""Seconds for which the list of a group's members is reused."""
+
+
+def isolated_environment(home: Path, url: str) -> dict[str, str]:
+    """Write a kubeconfig for ``url`` into ``home``, and return an environment with no other."""
+    kubeconfig = home / ".kube" / "config"
+    kubeconfig.parent.mkdir(exist_ok=True)
+    kubeconfig.write_text(json.dumps(build_kubeconfig(url)), encoding="utf-8")
+    kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_VARIABLES)}
+    unproxied = ",".join(filter(None, (kept.get("NO_PROXY") or kept.get("no_proxy"), "127.0.0.1")))
+    return kept | {
+        "HOME": str(home),
+        "KUBECONFIG": str(kubeconfig),
+        "KUBECACHEDIR": str(home / ".kube" / "cache"),
+        "PYTHONUSERBASE": site.getuserbase(),  # `pip install --user` is relative to the real home
+        "NO_PROXY": unproxied,
+        "no_proxy": unproxied,
+    }
+
+
+class _Entry(NamedTuple):
+    """A row of the process table."""
+
+    pid: int
+    parent: int
+    group: int
+    state: str
+
+
+def _read_entries(paths: Iterator[Path]) -> Iterator[_Entry]:
+    for path in paths:
+        with suppress(OSError, ValueError):  # the process has exited
+            state, parent, group = (path / "stat").read_bytes().rpartition(b")")[2].split()[:3]
+            yield _Entry(int(path.name), int(parent), int(group), state.decode())
+
+
+def _process_table() -> list[_Entry]:
+    if (_PROC / "self/task").is_dir():
+        return list(_read_entries(each for each in _PROC.iterdir() if each.name.isdecimal()))
+    lines = run_program("ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "state=")
+    rows = map(str.split, lines.splitlines())
+    return [_Entry(int(row[0]), int(row[1]), int(row[2]), row[3][0]) for row in rows]
+
+
+def _members(leader: int) -> list[_Entry]:
+    """Return the members of a process group, and their descendants in other groups."""
+    table = _process_table()
+    members = [each for each in table if each.group == leader]
+    for member in members:
+        members += [each for each in table if each.parent == member.pid and each.group != leader]
+    return members
+
+
+class ProcessGroup(Process):
+    """A :class:`Process` together with the processes that it starts.
+
+    It runs with ``home`` as its home directory, and a kubeconfig for the API server at ``url``.
+    """
+
+    def __init__(self, name: str, command: Sequence[str], home: Path, url: str) -> None:
+        environment = isolated_environment(home, url)
+        words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
+        super().__init__(name, words, home / "operator.log", env=environment)
+        self._known: list[_Entry] = []
+        self._scanned = 0.0
+
+    def start(self) -> None:
+        """Start the program as the leader of a new process group."""
+        super().start()
+        if self.pid is not None:
+            watch(-self.pid)
+        self._scanned = 0.0
+
+    @property
+    def is_asleep(self) -> bool:
+        """Whether no thread is running, stopped, or waiting for a CPU or a disk."""
+        if self.pid is None:
+            return True
+        has_threads = (_PROC / "self/task").is_dir()
+        if not has_threads or monotonic() - self._scanned > _RESCAN_S:
+            self._known, self._scanned = _members(self.pid), monotonic()
+        entries = self._known
+        if has_threads:
+            try:
+                tasks = [t for each in entries for t in (_PROC / f"{each.pid}/task").iterdir()]
+            except OSError:
+                self._scanned = 0.0
+                return False
+            entries = list(_read_entries(iter(tasks)))
+        return all(each.state in "SIZ" for each in entries)
+
+    def kill(self) -> None:
+        """Send SIGKILL to all processes, and wait for the leader to exit."""
+        if (leader := self.pid) is None:
+            return
+        with defer_interrupts() as interrupts:
+            strays: list[int] = []
+            try:
+                with suppress(OSError):
+                    os.killpg(leader, signal.SIGSTOP)  # no member may fork or exit during the scan
+                strays = [each.pid for each in _members(leader) if each.group != leader]
+            finally:
+                for target in (-leader, *strays):
+                    with suppress(OSError):
+                        os.kill(target, signal.SIGKILL)
+                release(-leader)
+                super().kill()
+        if interrupts:
+            raise KeyboardInterrupt

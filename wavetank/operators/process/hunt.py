@@ -1,0 +1,229 @@
+"""The operator hunt for a process, whose runs differ in timing even with the same faults.
+
+A run ends as soon as its state is the expected one, so only suspects wait long. A suspect is
+compared with a new, patient fault-free run, and counts only if it happens again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.hunts.budget import Budget
+from wavetank.invariants.served.final_state import Entries, describe_final_differences
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.operators.cluster import OperatorCluster
+from wavetank.operators.hunt import OperatorCounterexample, OperatorHunt
+from wavetank.operators.interface import OperatorRun
+from wavetank.operators.oracle import Oracle
+from wavetank.operators.plan import OperatorPlan, attach_plan
+from wavetank.operators.process.runner import ProcessRunner
+from wavetank.operators.process.simulation import Waiting
+from wavetank.operators.shrinking import symptoms_of
+from wavetank.operators.user_operations import Operations, User
+from wavetank.serve.fault_schedule import InjectedFault
+
+DEFAULT_PATIENCE_S = 10.0
+SHORT_PATIENCE_S = 2.0
+"""Idle seconds that a run waits where a wrong guess is cheap, as during shrinking."""
+MIN_QUIET_S = 0.25
+"""Idle seconds after which a run goes on, unless the operator is known to pause for longer."""
+MIN_LIMIT_S = 30.0
+"""The least time that one wait may take, which includes starting the operator."""
+REPETITIONS = 3
+
+
+@frozen
+class Repetitions:
+    """How often a violation happened again: in ``violated`` of ``runs`` repetitions."""
+
+    violated: int = 0
+    runs: int = 0
+
+    def __str__(self) -> str:
+        return f"{self.violated} of {self.runs}"
+
+
+class _RevisableOracle(Oracle):
+    """An oracle whose expectations can be read during a run, and made again."""
+
+    def expected(self, operations: Operations) -> Entries | None:
+        reference = self._references.get(operations)
+        return None if reference is None else reference.expected
+
+    def forget(self, operations: Operations) -> None:
+        self._references.pop(operations, None)
+
+
+def _meets(tank: OperatorCluster, expected: Entries) -> bool:
+    found = tank.final_state({name for name, _ in expected})
+    return not any(describe_final_differences(expected, found))
+
+
+class ProcessHunt(OperatorHunt):
+    """A search for bugs in the operator that ``command`` starts.
+
+    - ``patience``: the real seconds for which the operator must be idle in a wrong state.
+    - ``limit``: the longest wait for it to become idle (default: four times that, at least 30 s).
+    - ``max_runs``: the number of runs after which the search stops.
+    - ``on_run``: called before each run, with what the hunt is doing.
+    - ``repetitions``: for each counterexample, by invariant and plan, how often it repeated.
+    - ``unrepeated``: the violations that were not reported because they did not repeat.
+    """
+
+    def __init__(
+        self,
+        command: Sequence[str],
+        config: KubeConfig,
+        without: tuple[str, ...] = (),
+        *,
+        user: User | None = None,
+        invariants: Collection[str] | None = None,
+        patience: float = DEFAULT_PATIENCE_S,
+        limit: float | None = None,
+        max_runs: int | None = None,
+    ) -> None:
+        limit = limit or max(MIN_LIMIT_S, 4 * patience)
+        self._bounds = Waiting(MIN_QUIET_S, patience, limit, lambda tank: True)
+        self._process = ProcessRunner(command, self._bounds)
+        super().__init__(self._process, config, without, user=user, invariants=invariants)
+        self._oracle = _RevisableOracle(
+            lambda plan, each: self.run(plan, plan.oddities, each), self.config
+        )
+        self.oracle, self.patience, self.max_runs = self._oracle, patience, max_runs
+        self.on_run: Callable[[str], None] = lambda phase: None
+        self.repetitions: dict[tuple[str, OperatorPlan], Repetitions] = {}
+        self.unrepeated: list[str] = []
+        self._phase = "searching"
+        self._has_random_values = False
+        self._confirmed: set[str] = set()
+        self._patient: set[Operations] = set()
+
+    @contextmanager
+    def _in_phase(self, phase: str) -> Iterator[None]:
+        before, self._phase = self._phase, phase
+        try:
+            yield
+        finally:
+            self._phase = before
+
+    # -- How long a run waits ---------------------------------------------------------------------
+
+    def run(
+        self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None, config: Any = None
+    ) -> OperatorRun:
+        """Run the plan's user operations with the ``given`` faults (None: random ones)."""
+        self.on_run(self._phase)
+        self._process.waiting = self._waiting(plan.errands, is_reference=config is not None)
+        return super().run(plan, given, config)
+
+    def _waiting(self, operations: Operations, *, is_reference: bool) -> Waiting:
+        bounds, expected = self._bounds, self._oracle.expected(operations)
+        is_confirming = self._phase == "confirming"
+        quiet = max(MIN_QUIET_S, 1.5 * self._process.longest_pause)
+        short = min(max(SHORT_PATIENCE_S, 2 * quiet), bounds.patience)
+        if is_confirming or not self.runs:  # the first run measures the operator's pauses
+            quiet = short
+        if expected is None:
+            is_first = not self.runs
+
+            def is_done(tank: OperatorCluster) -> bool:
+                return not is_confirming and (bool(tank.writes) or not is_first)
+
+            return evolve(bounds, quiet=quiet, is_expected=is_done)
+        is_hasty = self._phase == "shrinking" or (self._has_random_values and not is_confirming)
+        patience = short if is_reference or is_hasty else bounds.patience
+        return Waiting(quiet, patience, bounds.limit, lambda tank: _meets(tank, expected))
+
+    def _is_spent(self, budget: Budget, began: float) -> bool:
+        is_enough = self.max_runs is not None and self.runs >= self.max_runs
+        return is_enough or super()._is_spent(budget, began)
+
+    # -- Confirmation -----------------------------------------------------------------------------
+
+    def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
+        """Run and judge a plan. During the search, keep only the violations that repeat."""
+        self.oracle.fault_free(plan)
+        expected, undecided = self._oracle.expected(plan.errands), self.undecided
+        outcome = super().judged(plan, given)
+        tank = outcome.tank
+        if self._phase != "searching":
+            self.undecided = undecided
+        elif tank.broken:
+            plan = evolve(plan, oddities=outcome.oddities)
+            tank.selected = [name for name in tank.broken if self._confirm(plan, outcome, name)]
+        elif self._oracle.expected(plan.errands) is not expected:
+            self._has_random_values = True
+        return outcome
+
+    def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
+        """Do nothing: the runner refuses such an operator, and shows its log."""
+
+    def _confirm(self, plan: OperatorPlan, outcome: OperatorRun, name: str) -> bool:
+        symptoms = symptoms_of(outcome, name)
+        if symptoms <= self._confirmed:
+            return True
+        if self.repeat(plan, name, symptoms, stop_early=True) is not None:
+            self._confirmed |= symptoms
+            return True
+        self.unrepeated.append(f"{name}: {'; '.join(outcome.tank.evidence(name)[:1])}")
+        return False
+
+    def repeat(
+        self,
+        plan: OperatorPlan,
+        name: str,
+        symptoms: set[str] | None = None,
+        *,
+        stop_early: bool = False,
+    ) -> OperatorRun | None:
+        """Repeat a plan with full patience, and return the last run that violates ``name``.
+
+        With ``symptoms``, the violation must have one of them. ``repetitions`` gets the counts.
+        """
+        last = None
+        with self._in_phase("confirming"):
+            if plan.errands not in self._patient:
+                self._oracle.forget(plan.errands)
+                if not self.oracle.fault_free(plan).tank.is_cut_short:
+                    self._patient.add(plan.errands)
+            count = self.repetitions.get((name, plan), Repetitions())
+            while count.runs < REPETITIONS and not (stop_early and last):
+                outcome = self.run(plan, plan.oddities)
+                is_decided = self.oracle.judge(plan, outcome)
+                is_violated = name in outcome.tank.broken and (
+                    symptoms is None or bool(symptoms & symptoms_of(outcome, name))
+                )
+                self.undecided += not (is_decided or is_violated)
+                last = outcome if is_violated else last
+                count = Repetitions(count.violated + is_violated, count.runs + 1)
+                self.repetitions[name, plan] = count
+        return last
+
+    def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
+        """Return "": a process is not expected to send the same requests twice."""
+        return ""
+
+    def _record(
+        self,
+        plan: OperatorPlan,
+        outcome: OperatorRun,
+        name: str,
+        symptoms: set[str],
+        found: list[OperatorCounterexample],
+    ) -> tuple[OperatorPlan, OperatorRun]:
+        """Shrink a violation, and add the smallest run that repeats to ``found``."""
+        try:
+            with self._in_phase("shrinking"):
+                smaller = [each for each, _ in self._shrink(plan, name, symptoms)]
+            for each in (*smaller[-1:], plan):
+                if (again := self.repeat(each, name, symptoms)) is not None:
+                    plan, outcome = each, again
+                    break
+        finally:
+            trace = attach_plan(outcome.tank.trace(name), plan, self.runner.name)
+            found.append(OperatorCounterexample(plan, outcome, trace))
+        return plan, outcome

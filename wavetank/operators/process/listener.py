@@ -1,0 +1,110 @@
+"""Connects real sockets on 127.0.0.1 to :class:`ServerConnection`, without threads or blocking."""
+
+from __future__ import annotations
+
+import selectors
+import socket
+from collections.abc import Callable
+from contextlib import suppress
+
+from wavetank.operators.transport import ServerConnection
+from wavetank.serve.handler import IncomingRequest
+from wavetank.serve.server import HOST
+from wavetank.serve.wire import BadRequestError
+
+Ask = Callable[[ServerConnection, IncomingRequest], None]
+
+
+class _Client:
+    """One accepted socket, and the bytes that it has not taken yet."""
+
+    def __init__(self, peer: socket.socket, selector: selectors.BaseSelector, ask: Ask) -> None:
+        self._peer, self._selector = peer, selector
+        self._unsent = bytearray()
+        self._talk = ServerConnection(ask, self._send, self._flush)
+        peer.setblocking(False)
+        with suppress(OSError):
+            peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        selector.register(peer, selectors.EVENT_READ, self)
+
+    def handle(self, events: int) -> None:
+        if events & selectors.EVENT_READ:
+            try:
+                data = self._peer.recv(1 << 16)
+            except BlockingIOError:
+                return
+            except OSError:
+                data = b""
+            if not data:
+                self.close()
+            elif not self._talk.is_closed:
+                try:
+                    self._talk.receive(data)
+                except BadRequestError as error:
+                    self._talk.answer(error.answer)
+        self._flush()
+
+    def _send(self, data: bytes) -> None:
+        self._unsent += data
+        self._flush()
+
+    def _flush(self) -> None:
+        if self._peer.fileno() < 0:
+            return
+        try:
+            with suppress(BlockingIOError):
+                del self._unsent[: self._peer.send(self._unsent) if self._unsent else 0]
+        except OSError:
+            self.close()
+            return
+        if self._talk.is_closed and not self._unsent:
+            self.close()
+        else:
+            events = selectors.EVENT_READ | (selectors.EVENT_WRITE if self._unsent else 0)
+            self._selector.modify(self._peer, events, self)
+
+    def close(self) -> None:
+        self._talk.is_closed = True
+        if self._peer.fileno() >= 0:
+            self._selector.unregister(self._peer)
+            self._peer.close()
+
+
+class Listener:
+    """An HTTP listener on a free port. ``ask`` is called with each complete request."""
+
+    def __init__(self, ask: Ask) -> None:
+        self._ask = ask
+        self._socket = socket.create_server((HOST, 0), backlog=socket.SOMAXCONN)
+        self._socket.setblocking(False)
+        self._selector = selectors.DefaultSelector()
+        self._selector.register(self._socket, selectors.EVENT_READ)
+        self.url = f"http://{HOST}:{self._socket.getsockname()[1]}"
+
+    def poll(self, seconds: float) -> bool:
+        """Wait up to ``seconds`` for traffic, and process it. Return whether there was any."""
+        ready = self._selector.select(seconds)
+        for key, events in ready:
+            if key.data is None:
+                self._accept()
+            else:
+                key.data.handle(events)
+        return bool(ready)
+
+    def _accept(self) -> None:
+        with suppress(OSError):
+            while True:
+                _Client(self._socket.accept()[0], self._selector, self._ask)
+
+    def disconnect(self) -> None:
+        """Close all connections, including those that have not been accepted yet."""
+        self._accept()
+        for key in tuple(self._selector.get_map().values()):
+            if key.data is not None:
+                key.data.close()
+
+    def close(self) -> None:
+        """Close all connections and stop listening."""
+        self.disconnect()
+        self._selector.close()
+        self._socket.close()

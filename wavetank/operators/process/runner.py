@@ -1,0 +1,65 @@
+"""The :class:`OperatorRunner` for a command. Each run has a new cluster, port and home."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from wavetank.operators.interface import OperatorRun
+from wavetank.operators.process.simulation import ProcessSimulation, Waiting
+from wavetank.operators.user_operations import UserOperation
+from wavetank.serve.fault_schedule import FaultSchedule
+from wavetank.support.errors import BadInput
+from wavetank.support.platforms import require_posix
+from wavetank.support.watchdog import watched_folder
+
+
+class ProcessRunner:
+    """Runs ``command``. ``waiting`` applies to the next run.
+
+    ``longest_pause`` is the longest idle time after which the operator wrote in a fault-free run.
+    """
+
+    def __init__(self, command: Sequence[str], waiting: Waiting) -> None:
+        require_posix("--operator with a command")
+        self.command, self.waiting = tuple(command), waiting
+        self.longest_pause = 0.0
+        self._has_run = False
+
+    @property
+    def name(self) -> str:
+        """The program and its script. Other arguments could be secret, and a trace has the name."""
+        program, *arguments = self.command
+        scripts = [each for each in arguments[:1] if Path(each).is_file()]
+        return " ".join(Path(each).name for each in (program, *scripts))
+
+    def run(
+        self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+    ) -> OperatorRun:
+        """Run the operator to the end. Raises ``BadInput``, with its log, if it does not work."""
+        with watched_folder("wavetank-operator-") as home:
+            tank = ProcessSimulation(
+                config, errands, fate, self.waiting, self.name, self.command, home
+            )
+            tank.play()
+            if not self._has_run:
+                _require_work(tank)
+        self._has_run = True
+        if not fate.struck:
+            self.longest_pause = max(self.longest_pause, tank.longest_pause)
+        return OperatorRun(
+            tank, tuple(errands), tuple(fate.struck), tuple(tank.log), (), tuple(tank.exits)
+        )
+
+
+def _require_work(tank: ProcessSimulation) -> None:
+    if tank.exits:
+        raise BadInput(tank.exits[0])
+    if not tank.has_connected:
+        raise tank.process.error(
+            f"sent no request within {tank.waiting.limit:g} s; it must use $KUBECONFIG, or get "
+            "{kubeconfig} as an argument, and a slow start needs a larger --patience"
+        )
+    if not tank.writes and not tank.is_cut_short:
+        raise tank.process.error("made no API writes in response to any user operation")

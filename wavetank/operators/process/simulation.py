@@ -1,0 +1,343 @@
+"""Runs the cluster around an operator process, whose clock is real.
+
+Faults, watches and controllers are scheduled as for a Python operator. Simulated time follows real
+time, and jumps ahead only while the operator is idle. Idle time counts only while all its threads
+are asleep, so a loaded machine makes a run longer, or cuts it short, but does not end it early.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from math import inf
+from pathlib import Path
+from time import monotonic
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.invariants.served.final_state import IGNORED_KINDS
+from wavetank.model.cluster.clients import Call
+from wavetank.operators.cluster import OperatorCluster
+from wavetank.operators.process.group import ProcessGroup
+from wavetank.operators.process.listener import Listener
+from wavetank.operators.simulation import (
+    CONTROLLER_DELAY_S,
+    CONVERGENCE_TIMEOUT_S,
+    NETWORK_LATENCY_S,
+    OPERATION_INTERVAL_S,
+    QUIET_PERIOD_S,
+    OperatorSimulation,
+)
+from wavetank.operators.transport import ServerConnection
+from wavetank.operators.user_operations import UserOperation
+from wavetank.serve.fault_schedule import USER, FaultSchedule, InjectedFault
+from wavetank.serve.faults import OTHER_CLIENT, request_shape
+from wavetank.serve.handler import IncomingRequest, ServerResponse, WatchStream
+
+POLL_INTERVAL_S = 0.02
+IDLE_BEFORE_JUMP_S = 0.03
+"""Idle seconds after which simulated time may jump."""
+RETRY_WAIT_S = 2.0
+"""Idle seconds that the operator gets to repeat a request that a fault has failed."""
+RESTART_DELAY_S = 10.0
+"""Simulated seconds before an operator that exited on its own is restarted."""
+MAX_EXITS = 5
+"""Number of exits after the faults have stopped at which the operator stays down."""
+HOT_LOOP_WRITES = 50
+"""Number of updates of one object that show a hot loop if the operator never becomes idle."""
+MAX_USER_RETRIES = 4
+"""Number of times a user repeats a conflicting request before the faults stop."""
+
+_ROUND_TRIP_S = CONTROLLER_DELAY_S + 5 * NETWORK_LATENCY_S
+"""Simulated seconds from a request to the delivery of the watch events that it causes."""
+_SOON_S = 60.0
+"""A user operation that follows within this time does not wait for the operator."""
+
+
+@frozen
+class Waiting:
+    """How long a run waits for the operator, in real seconds.
+
+    - ``quiet``: the idle time before each user operation, and at an expected end.
+    - ``patience``: the idle time at an end that ``is_expected`` rejects.
+    - ``limit``: the longest wait, idle or not. After it the run is cut short.
+    """
+
+    quiet: float
+    patience: float
+    limit: float
+    is_expected: Callable[[OperatorCluster], bool]
+
+
+class _CutShortError(Exception):
+    """The operator has not become idle within the limit, or has sent too many requests."""
+
+
+class ProcessSimulation(OperatorSimulation):
+    """One run of the operator that ``command`` starts, with ``home`` as its home directory.
+
+    - ``process``: the operator.
+    - ``exits``: one reason, with the end of the log, for each time it exited on its own.
+    - ``has_connected``: whether it has ever requested a resource.
+    - ``longest_pause``: the longest idle time after which it still wrote.
+    """
+
+    def __init__(
+        self,
+        config: Any,
+        errands: Sequence[UserOperation],
+        fate: FaultSchedule,
+        waiting: Waiting,
+        name: str,
+        command: Sequence[str],
+        home: Path,
+    ) -> None:
+        super().__init__(config, errands, fate)
+        self.waiting = waiting
+        self.exits: list[str] = []
+        self.has_connected = self._is_ready = self._is_hot_loop = False
+        self.longest_pause = self._idle = 0.0
+        self._activity = self._late_exits = 0
+        self._revision = self.session.plane.store.revision
+        self._repeated: set[str] = set()
+        self._failed: set[str] = set()
+        self._updates: Counter[str] = Counter()
+        self._timeouts: dict[str, float] = {}
+        self._polled = self._deadline = monotonic()
+        self._listener = Listener(self.ask)
+        self.process = ProcessGroup(name, command, home, self._listener.url)
+
+    # -- The course of a run ----------------------------------------------------------------------
+
+    def play(self) -> None:
+        """Perform the whole run. Raises ``BadInput`` if the command cannot be executed."""
+        with closing(self._listener):
+            try:
+                self._start()
+                for operation in self.errands:
+                    self._before_operation()
+                    self._insist_on(operation)
+                self._rest_for(OPERATION_INTERVAL_S)
+                self._converge()
+            except _CutShortError:
+                self._cut_short()
+            finally:
+                self.process.kill()
+        self._finish()
+
+    def _before_operation(self) -> None:
+        fault = self.fate.of(USER, "")
+        seconds = fault.seconds if fault and fault.what == "soon" else OPERATION_INTERVAL_S
+        if seconds < _SOON_S:
+            self._deadline = monotonic() + self.waiting.limit
+            self._pass(seconds)
+        else:
+            self._rest_for(seconds)
+        if fault is not None and fault.what == "away":
+            self.tell(f"the operator is down for {fault.seconds:g} s")
+            self.kill(fault.seconds)
+
+    def _insist_on(self, operation: UserOperation) -> None:
+        """Send a user's request, retrying while the object to be created is still being deleted."""
+
+        def is_accepted(*, is_retry: bool = True) -> bool:
+            self._sync()
+            conflicts = self.perform(operation, is_retry=is_retry)
+            self._stir()
+            return not conflicts
+
+        for attempt in range(MAX_USER_RETRIES):
+            if is_accepted(is_retry=attempt > 0):
+                return
+            self._rest_for(OPERATION_INTERVAL_S)
+        self.end_faults()
+        if not self._rest_for(OPERATION_INTERVAL_S, is_accepted):
+            self.tell("the user gives up: the old object still exists")
+
+    def _converge(self) -> None:
+        self.end_faults()
+        self._stir()
+        give_up = self.agenda.now + CONVERGENCE_TIMEOUT_S
+        self._rest_for(QUIET_PERIOD_S)
+        while super().recent_writes and self.agenda.now < give_up:
+            self._rest_for(QUIET_PERIOD_S)
+        self._rest_for(0, lambda: self.waiting.is_expected(self))
+
+    def _cut_short(self) -> None:
+        """End the run without a final state. Only a hot loop that outlasts the faults counts."""
+        self.is_cut_short = True
+        if not self._is_ready or max(self._updates.values(), default=0) < HOT_LOOP_WRITES:
+            return
+        if self.fate.struck and not self.fate.is_over:
+            if self.is_over:
+                return
+            try:
+                self._converge()
+            except _CutShortError:
+                self._cut_short()
+        else:
+            self._is_hot_loop = True
+
+    @property
+    def recent_writes(self) -> int:
+        """The number of updates in a hot loop; 0 if the operator has become idle."""
+        return self._updates.total() if self._is_hot_loop else 0
+
+    def judge(self, undisturbed: str) -> None:
+        """Check the final state, unless the operator had no time to reach it."""
+        if not self.is_cut_short or self._is_hot_loop:
+            super().judge(undisturbed)
+
+    # -- Waiting ----------------------------------------------------------------------------------
+
+    def _rest_for(self, seconds: float, until: Callable[[], bool] = lambda: True) -> bool:
+        """Let simulated ``seconds`` pass, then wait until the operator is idle and ``until`` holds.
+
+        Return False if the patience runs out instead.
+        """
+        self._deadline = monotonic() + self.waiting.limit
+        self._updates.clear()
+        while True:
+            self._pass(seconds)
+            activity, is_tested = self._activity, False
+            while activity == self._activity:
+                quiet = max(self.waiting.quiet, RETRY_WAIT_S if self._failed else 0)
+                if not is_tested and self._is_idle_for(min(quiet, self.waiting.patience)):
+                    is_tested = True
+                    self._failed.clear()
+                    if until():
+                        return True
+                if self._is_idle_for(self.waiting.patience) and is_tested:
+                    return False
+                self._serve()
+            seconds = seconds or OPERATION_INTERVAL_S
+
+    def _pass(self, seconds: float) -> None:
+        """Advance simulated time, jumping to the next event whenever the operator is idle."""
+        target = self.agenda.now + seconds
+        self._advance(min(seconds, _ROUND_TRIP_S))
+        while self.agenda.now < target:
+            if self._is_idle_for(IDLE_BEFORE_JUMP_S):
+                self.agenda.go_on(target)
+                self._advance(_ROUND_TRIP_S)
+            else:
+                self._serve()
+
+    def _is_idle_for(self, seconds: float) -> bool:
+        return not self.is_up or self._idle >= seconds
+
+    def _advance(self, seconds: float) -> None:
+        target = self.agenda.now + seconds
+        while not self.is_over and self.agenda.go_on(target):
+            pass
+        self._note_changes()
+        if self.is_over:
+            raise _CutShortError
+
+    def _serve(self) -> None:
+        """Handle the operator's traffic for a moment, and measure how long it is idle."""
+        if (began := monotonic()) > self._deadline:
+            raise _CutShortError
+        interval = min(max(POLL_INTERVAL_S, self._idle / 10), 5 * POLL_INTERVAL_S)
+        has_traffic = self._listener.poll(interval)
+        before, self._polled = self._polled, monotonic()
+        waited = self._polled - began
+        if self.process.exit_code is not None:
+            self._note_exit()
+        elif self._is_ready and waited > 0.001 and self.process.is_asleep:
+            # It may have sent a request, and gone to sleep, since the poll.
+            has_traffic |= self._listener.poll(0)
+            self._idle += min(waited, 2 * interval)
+        for name, (talk, _, _) in tuple(self._watches.items()):
+            if self._timeouts[name] <= self._polled:
+                self._end(name, talk)
+        self._advance(max(self._polled - before, _ROUND_TRIP_S if has_traffic else 0))
+
+    # -- What counts as activity ------------------------------------------------------------------
+
+    def _note_activity(self) -> None:
+        self._idle = 0.0
+        self._activity += 1
+
+    def _note_changes(self) -> None:
+        store, known = self.session.plane.store, self._revision
+        self._revision = store.revision
+        if any(each.current.value.kind not in IGNORED_KINDS for each in store.events_after(known)):
+            self._repeated.clear()
+            self._note_activity()
+
+    def respond(
+        self, request: IncomingRequest
+    ) -> tuple[ServerResponse | WatchStream, InjectedFault | None]:
+        """Handle a request. Polling, lease renewals and periodic status updates are no activity."""
+        pause, writes, events = self._idle, len(self.writes), self.fate.counts.total()
+        self._note_changes()
+        answer, fault = super().respond(request)
+        shape = request_shape(request.method, request.target)
+        if self.fate.counts.total() > events:
+            self.has_connected = self._is_ready = True
+        if len(self.writes) > writes:
+            self.longest_pause = max(self.longest_pause, pause)
+            self._updates[shape] += 1
+            if request.method == "POST":
+                self._updates.clear()
+            self._note_changes()
+        self._revision = self.session.plane.store.revision
+        self._failed.discard(shape)
+        if fault is not None and isinstance(answer, ServerResponse) and answer.code >= 400:
+            self._failed.add(shape)
+        if shape not in self._repeated or fault is not None:
+            self._repeated.add(shape)
+            self._note_activity()
+        if fault is not None and fault.what == "slow":
+            self.agenda.after(fault.seconds + NETWORK_LATENCY_S, self._note_activity)
+        if isinstance(answer, WatchStream):
+            # A watch times out in real time, because clients back off after a very short one.
+            self._timeouts[answer.watch] = monotonic() + (answer.seconds or inf)
+            answer = evolve(answer, seconds=0)
+        return answer, fault
+
+    def _deliver(self, name: str, talk: ServerConnection, fault_type: str) -> None:
+        super()._deliver(name, talk, fault_type)
+        if fault_type:
+            self._note_activity()
+
+    # -- The operator's process -------------------------------------------------------------------
+
+    def _start(self) -> None:
+        self._expire_leases()
+        self.is_up, self._is_ready = True, False
+        self._repeated.clear()
+        self._note_activity()
+        self.process.start()
+
+    def kill(self, seconds: float) -> None:
+        """Kill the operator's processes now. It restarts after simulated ``seconds``."""
+        if not self.is_up:
+            return
+        self.process.kill()
+        super().kill(seconds)
+        self._listener.disconnect()
+        self._failed.clear()
+        if self._late_exits < MAX_EXITS:
+            self.agenda.after(seconds, self._start)
+
+    def _note_exit(self) -> None:
+        reason = f"exited with code {self.process.exit_code}"
+        error = self.process.error(reason)
+        if not self.has_connected and not self.fate.struck:
+            raise error
+        self.exits.append(str(error))
+        self.tell(f"the operator exits with code {self.process.exit_code}")
+        self._late_exits += self.fate.is_over or not self.fate.struck
+        self.kill(RESTART_DELAY_S)
+        self._note_activity()
+
+    def _expire_leases(self) -> None:
+        """Delete the operator's Leases, or leader election would wait for them in real time."""
+        for lease in self.session.plane.objects("Lease"):
+            if (meta := lease.metadata).uid in self.made:
+                path = f"/apis/coordination.k8s.io/v1/namespaces/{meta.namespace}/leases"
+                self.session.call(Call(OTHER_CLIENT, "DELETE", f"{path}/{meta.name}"))
