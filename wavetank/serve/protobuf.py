@@ -131,6 +131,8 @@ def _decode_scalar(type: str, data: int | bytes) -> Any:
             return bool(_as_signed(data))
         case "byte":
             return b64encode(_as_bytes(data)).decode()
+        case "empty":
+            return {}
         case "number":
             return struct.unpack("<d", _as_bytes(data))[0] if len(_as_bytes(data)) == 8 else 0.0
     parts = dict(_iter_wire_fields(_as_bytes(data)))
@@ -172,7 +174,7 @@ def _decode_value(type: str, data: int | bytes, depth: int) -> Any:
     )
 
 
-def _decode_struct(name: str, data: bytes, depth: int = 0) -> dict[str, Any]:
+def _decode_struct(name: str, data: bytes, depth: int = 0) -> Any:
     """Decode a struct to JSON data."""
     if depth > MAX_DEPTH:
         raise ProtobufDecodeError("invalid protobuf: messages are nested too deeply")
@@ -196,7 +198,17 @@ def _decode_struct(name: str, data: bytes, depth: int = 0) -> dict[str, Any]:
                 decoded.update(value)
             elif field.is_pointer or value not in (None, "", 0, False, {}):
                 decoded[field.name] = value
-    return decoded
+    return _as_one_of(decoded, name) if name.startswith(_SCHEMA_UNION) else decoded
+
+
+_SCHEMA_UNION = "apiextensions/v1/JSONSchemaPropsOr"
+
+
+def _as_one_of(fields: dict[str, Any], name: str) -> Any:
+    """Return the JSON of a CRD schema or its alternative, which is a boolean or a list."""
+    if "schema" in fields:
+        return fields["schema"]
+    return next(iter(fields.values()), False if name.endswith("Bool") else [])
 
 
 def decode_protobuf(body: bytes) -> dict[str, Any]:
