@@ -45,6 +45,8 @@ _HISTORY_FIELD = re.compile(
 )
 """Status fields that record how a state was reached, which faults change legitimately."""
 _BOOKKEEPING_ANNOTATION = re.compile(r"kopf|kubernetes\.io/|last-handled-configuration$")
+_REVISION_LABELS = ("pod-template-hash", "controller-revision-hash")
+"""Labels with the hash of a pod template, which also depends on earlier name collisions."""
 _YEAR_S = 365 * 86400
 
 
@@ -56,16 +58,20 @@ def object_name(obj: Any) -> str:
 def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str] = ()) -> Entries:
     """Return the custom resources, the objects with a UID in ``made``, and those named in ``also``.
 
-    Objects whose owners are gone are omitted, because the garbage collector deletes them.
+    Objects whose owners are gone are omitted, because the garbage collector deletes them. So is
+    the revision history, because a controller that misses an edit makes no revision for it.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
     uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
     stems = "|".join(map(re.escape, sorted(plane.mint.names, key=len, reverse=True)))
     generated = re.compile(rf"({stems})\d+\b" if stems else "(?!)()")
+    labelled = (obj.metadata.labels.get(key, "") for obj in objects for key in _REVISION_LABELS)
+    hashes = {found[0] for each in labelled if (found := re.search(r"[a-z\d]{5,}$", each))}
+    revision = re.compile(rf"\b({'|'.join(sorted(hashes))})\b" if hashes else "(?!)")
 
     def stable(text: str) -> str:
         text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
-        return _TIME.sub("<time>", generated.sub(r"\1*", text))
+        return _TIME.sub("<time>", revision.sub("*", generated.sub(r"\1*", text)))
 
     entries = []
     for obj in objects:
@@ -74,6 +80,8 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
         if obj.kind in IGNORED_KINDS or not (is_made or is_custom or object_name(obj) in also):
             continue
         if meta.owner_references and all(each.uid not in uids for each in meta.owner_references):
+            continue
+        if _is_revision_history(obj):
             continue
         data = encode_object(obj)
         content = {"labels": dict(meta.labels), **desired_state(data)} if is_made else {}
@@ -87,6 +95,12 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
             content = {"labels": dict(meta.labels), "annotations": kept, **desired_state(data)}
         entries.append([stable(object_name(obj)), _map_strings(content, stable)])
     return entries
+
+
+def _is_revision_history(obj: Any) -> bool:
+    if obj.kind == "ReplicaSet":
+        return "pod-template-hash" in obj.metadata.labels and obj.spec.replicas == 0
+    return bool(obj.kind == "ControllerRevision")
 
 
 def _map_strings(data: Any, change: Callable[[str], str]) -> Any:

@@ -7,9 +7,10 @@ are asleep, so a loaded machine makes a run longer, or cuts it short, but does n
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from collections.abc import Callable, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from math import inf
 from pathlib import Path
 from time import monotonic
@@ -35,6 +36,8 @@ from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.fault_schedule import USER, FaultSchedule, InjectedFault
 from wavetank.serve.faults import OTHER_CLIENT, request_shape
 from wavetank.serve.handler import IncomingRequest, ServerResponse, WatchStream
+from wavetank.serve.negotiation import JSON
+from wavetank.serve.protobuf import ProtobufDecodeError, decode_protobuf
 
 POLL_INTERVAL_S = 0.02
 IDLE_BEFORE_JUMP_S = 0.03
@@ -73,6 +76,15 @@ class Waiting:
 
 class _CutShortError(Exception):
     """The operator has not become idle within the limit, or has sent too many requests."""
+
+
+def _with_json_body(request: IncomingRequest) -> IncomingRequest:
+    """Convert a protobuf body, so that the report can name the object in it."""
+    if "protobuf" in request.headers.get("content-type", ""):
+        with suppress(ProtobufDecodeError):
+            body = json.dumps(decode_protobuf(request.body)).encode()
+            return evolve(request, headers={**request.headers, "content-type": JSON}, body=body)
+    return request
 
 
 class ProcessSimulation(OperatorSimulation):
@@ -274,7 +286,7 @@ class ProcessSimulation(OperatorSimulation):
         """Handle a request. Polling, lease renewals and periodic status updates are no activity."""
         pause, writes, events = self._idle, len(self.writes), self.fate.counts.total()
         self._note_changes()
-        answer, fault = super().respond(request)
+        answer, fault = super().respond(_with_json_body(request))
         shape = request_shape(request.method, request.target)
         if self.fate.counts.total() > events:
             self.has_connected = self._is_ready = True
