@@ -9,11 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from wavetank.model.api.carried import items_of, within
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.wire import Json, Rest
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+
+EPHEMERAL_CLAIMS = "wavetank.dev/ephemeral-claims"
+"""Annotation of a pod whose generic ephemeral volumes get claims. Elsewhere they are ignored."""
 
 
 def claims_of(pod: Pod) -> Iterator[str]:
@@ -22,6 +27,16 @@ def claims_of(pod: Pod) -> Iterator[str]:
         source = volume.get("persistentVolumeClaim")
         if source:
             yield f"{pod.metadata.namespace}/{source.get('claimName')}"
+        elif "ephemeral" in volume and EPHEMERAL_CLAIMS in pod.metadata.annotations:
+            yield f"{key_of(pod)}-{volume.get('name')}"
+
+
+def ephemeral_claims(pod: Pod) -> Iterator[tuple[str, Rest]]:
+    """Yield the key and the template of the claim for each generic ephemeral volume."""
+    if EPHEMERAL_CLAIMS in pod.metadata.annotations:
+        for _, volume in items_of(pod.spec.rest, "volumes"):
+            if template := within(volume, "ephemeral", "volumeClaimTemplate"):
+                yield f"{key_of(pod)}-{volume.get('name')}", template
 
 
 def attached_to(node: Node) -> tuple[str, ...]:

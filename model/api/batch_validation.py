@@ -109,6 +109,25 @@ def _successes(policy: Rest, spec: JobSpec, path: str) -> Causes:
                 INVALID,
                 "must be between 0 and spec.completions",
             )
+        if "succeededIndexes" in rule and spec.completions is not None:
+            yield from _succeeded_indexes(rule, spec.completions, f"{path}[{number}]")
+
+
+def _succeeded_indexes(rule: Rest, completions: int, path: str) -> Causes:
+    """Validate ascending intervals such as ``0,2-4``, which must be below ``completions``."""
+    text, at, last, total = text_of(rule, "succeededIndexes"), f"{path}.succeededIndexes", -1, 0
+    for interval in text.split(",") if text else ():
+        ends = [int(e) if e.isdecimal() and len(e) < 10 else -1 for e in interval.split("-")]
+        if len(ends) > 2 or not last < ends[0] or (len(ends) == 2 and ends[0] >= ends[1]):
+            yield Cause(at, INVALID, f"expected ascending indexes such as 0,2-4, found {text!r}")
+            return
+        if ends[-1] >= completions:
+            yield Cause(at, INVALID, f"too large index: {ends[-1]} is not below spec.completions")
+            return
+        last, total = ends[-1], total + ends[-1] - ends[0] + 1
+    if total < rule.get("succeededCount", 0):
+        what = "must be at most the number of indexes in succeededIndexes"
+        yield Cause(f"{path}.succeededCount", INVALID, what)
 
 
 def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:

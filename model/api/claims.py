@@ -108,6 +108,7 @@ def volumes_for(
         if not is_deleting(each)
         and spec.rest.get("volumeName", "") in ("", each.metadata.name)
         and size_of(each) >= requested_by(claim)
+        and (set(modes_of(claim)) <= set(modes_of(each)) or _names_each_other(claim, each))
         and (each.spec.rest.get("volumeMode") == "Block")
         == (spec.rest.get("volumeMode") == "Block")
     ]
@@ -118,10 +119,14 @@ def volumes_for(
         for each in usable
         if not each.spec.rest.get("claimRef")
         and class_name(each) == name
-        and set(modes_of(claim)) <= set(modes_of(each))
         and (selector is None or matches(selector, each.metadata.labels))
     ]
     return sorted((each for each in found if node is None or can_be_on(each, node)), key=size_of)
+
+
+def _names_each_other(claim: PersistentVolumeClaim, volume: PersistentVolume) -> bool:
+    """Return whether both are pre-bound, in which case access modes are not compared."""
+    return bool(claim.spec.rest.get("volumeName")) and claimant(volume)[0] == key_of(claim)
 
 
 def can_be_on(volume: PersistentVolume, node: Node) -> bool:

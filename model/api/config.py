@@ -12,6 +12,9 @@ from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
+ROOT_CA = "kube-root-ca.crt"
+"""The ConfigMap in which every namespace has the CA certificate of the API server."""
+
 
 @frozen
 class ConfigMap:

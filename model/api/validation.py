@@ -270,7 +270,7 @@ def secret(obj: Secret) -> Causes:
     yield from config(obj)
     for key in KEYS_OF_TYPE.get(obj.type, ()):
         if key not in obj.data:
-            yield Cause(f"data[{key}]", REQUIRED, f"required for a Secret of type {obj.type}")
+            yield Cause(f"data[{key}]", REQUIRED, "Required value")
         elif key.startswith(".docker") and not _is_json_object(obj.data[key]):
             yield Cause(f"data[{key}]", INVALID, "expected a JSON object")
     account = "kubernetes.io/service-account.name"

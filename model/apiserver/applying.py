@@ -14,7 +14,7 @@ from wavetank.model.apiserver.asks import Part
 from wavetank.model.apiserver.custom import applied_nulls, merged_by
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.options import flag_in
-from wavetank.model.apiserver.reading import parse, read_object
+from wavetank.model.apiserver.reading import parse
 from wavetank.model.apiserver.rendering import refusal
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.rewriting import Wanted
@@ -79,5 +79,5 @@ def _applied(call: Call, live: dict[str, Any] | None, applied: Any) -> dict[str,
 
 
 def _read(call: Call, data: dict[str, Any]) -> Any:
-    obj, _ = read_object(data, call.route, call.unknown)
+    obj, _ = call.read(data)
     return as_addressed(obj, call.route)

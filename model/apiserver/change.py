@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
+from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.kinds import causes_of_change, kind_named
 from wavetank.model.api.meta import Condition, ObjectMeta, condition, key_of
 from wavetank.model.api.namespace import Namespace
@@ -19,6 +20,7 @@ from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, is_gated
 from wavetank.model.api.status_validation import status_refused
 from wavetank.model.api.validation import metadata_is_good
+from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission.chain import weighed
 from wavetank.model.apiserver.asks import Handler, Part
 from wavetank.model.apiserver.custom import as_in_storage, custom_causes
@@ -117,7 +119,12 @@ def status_updated(
     why = why_not_expected(found, obj.metadata.uid, request.resource_version)
     if why is not None:
         return conflict(obj.kind, key_of(obj), why)
-    return with_status(found, evolve(found.value, status=obj.status), terms)
+    changed = evolve(found.value, status=obj.status)
+    if terms.manager:
+        from wavetank.model.apiserver.complete import with_status_manager  # only served models
+
+        changed = with_status_manager(found.value, changed, terms)
+    return with_status(found, changed, terms)
 
 
 def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
@@ -298,6 +305,8 @@ def with_servers_part(stored: Any, obj: Any, terms: Terms = IN_WORLDS) -> Any:
     row = kind_named(stored.kind)
     has_status_subresource = row.has_status and not terms.whole
     changed = evolve(obj, status=stored.status) if has_status_subresource else obj
+    if has_status_subresource and isinstance(obj, CustomResource):
+        changed = evolve(changed, rest=_with_status_of(stored.rest, obj.rest))
     changed = with_servers_metadata(stored, changed)
     same = evolve(changed, metadata=old) == stored
     if same and terms.in_full and row.counts_annotations:
@@ -310,6 +319,11 @@ def with_servers_part(stored: Any, obj: Any, terms: Terms = IN_WORLDS) -> Any:
     if same or not old.generation:
         return changed
     return evolve(changed, metadata=evolve(changed.metadata, generation=old.generation + 1))
+
+
+def _with_status_of(stored: Rest, sent: Rest) -> Rest:
+    """Return a custom resource's other fields, which hold its status if that is empty."""
+    return sent.set("status", stored["status"]) if "status" in stored else sent.discard("status")
 
 
 def may_be_removed(metadata: ObjectMeta) -> bool:

@@ -21,7 +21,8 @@ from wavetank.model.api.feature_gates import (
     is_disabled_field,
 )
 from wavetank.model.api.json_text import json_value, repeated_keys
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.objects import decode_object, encode_object
 from wavetank.model.api.quantity import canonical
 from wavetank.model.api.schema.omitted import is_written
 from wavetank.model.api.schema.openapi import check, struct
@@ -65,7 +66,7 @@ def read_object(
 
     ``unknown`` is the handling of unknown fields: Ignore, Warn or Strict. ``text`` is the raw body;
     if given, duplicate fields are reported too. Fields of the ``disabled`` feature gates are
-    dropped, as in Kubernetes. Unlike there, they are also reported like unknown fields.
+    dropped, as in Kubernetes. Unlike there, each also gets a warning.
     """
     if not isinstance(data, dict):
         raise Unreadable("expected an object with apiVersion, kind and metadata")
@@ -82,6 +83,7 @@ def read_object(
     if data["kind"] != row.kind:
         raise Unreadable(f"expected a {row.kind}, found a {data['kind']}")
     warnings: list[str] = []
+    dropped: list[str] = []
     if text:
         warnings += [f'duplicate field "{path}"' for path in repeated_keys(text)]
     unfit = f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}'
@@ -94,7 +96,7 @@ def read_object(
     elif name is not None:
         data, unknown_paths = as_struct(data, name, unfit)
         if causes := [gate_cause(*each) for each in gated_fields(data, name, disabled)]:
-            warnings += [f'field "{each.field}" {each.message}' for each in causes]
+            dropped += [f'field "{each.field}" {each.message}' for each in causes]
             data = _walk(data, name, partial(_enabled, disabled))
     warnings += [f'unknown field "{path}"' for path in unknown_paths]
     if warnings and unknown == "Strict":
@@ -106,7 +108,15 @@ def read_object(
     owners = tuple(dict.fromkeys(obj.metadata.owner_references))
     if owners != obj.metadata.owner_references:
         obj = evolve(obj, metadata=evolve(obj.metadata, owner_references=owners))
-    return as_kept(obj), tuple(warnings) if unknown == "Warn" else ()
+    return as_kept(obj), (*(warnings if unknown == "Warn" else ()), *dropped)
+
+
+def without_gated_fields(obj: Any, disabled: frozenset[str]) -> Any:
+    """Return an object without the fields of the ``disabled`` feature gates."""
+    name = struct_of_row(kind_named(obj.kind)) if hasattr(obj, "spec") else None
+    if name is None or not any(gated_fields(data := encode_object(obj), name, disabled)):
+        return obj
+    return decode_object(_walk(data, name, partial(_enabled, disabled)))
 
 
 def as_struct(data: Any, name: str, unfit: str, path: str = "") -> tuple[Any, tuple[str, ...]]:

@@ -28,6 +28,7 @@ from wavetank.model.apiserver.admission.config import (
     POD_SECURITY,
     SERVICE_ACCOUNT,
     UNGOVERNED,
+    Admission,
 )
 from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
 from wavetank.model.apiserver.asks import Ask, Handler, Part, read
@@ -89,6 +90,14 @@ def securing_handler(request: Request, now: Moment, plugins: tuple[str, ...]) ->
     """Handle a write of a pod under Pod Security admission and these other plugins."""
     admission = evolve(GOVERNED, plugins=(*plugins, POD_SECURITY))
     return (yield from _handled(request, now, Terms(admission=admission)))
+
+
+@program
+def complete_handler(request: Request, now: Moment, admission: Admission, manager: str) -> Handler:
+    """Handle a write in a complete cluster, by the field manager ``manager``."""
+    terms = Terms(admission=admission, now=now, manager=manager)
+    request, terms = yield from _as_defined(request, terms)
+    return (yield from _handled(request, now, terms))
 
 
 @program

@@ -27,6 +27,7 @@ class Terms:
     - ``row``: the request's custom kind; None for a built-in kind or if the CRD is unknown.
     - ``api_version``, ``now``: the API version of an HTTP request, and its time in seconds.
     - ``user``: the user of an HTTP request, or None for an administrator.
+    - ``manager``: the field manager of a typed status update, or "" not to track it.
     """
 
     release: Release = CURRENT
@@ -38,6 +39,7 @@ class Terms:
     api_version: str = ""
     now: int = 0
     user: User | None = None
+    manager: str = ""
 
 
 IN_WORLDS = Terms()

@@ -18,8 +18,8 @@ from wavetank.model.api.objects import as_stored
 from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import Json, freeze, thaw
 from wavetank.model.apiserver.admission.about import CREATE, UPDATE, About
+from wavetank.model.apiserver.admission.chain import admission_warnings
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.admission.pod_security import security_warnings
 from wavetank.model.apiserver.asks import AllFromCache, FromCache, Part, read
 from wavetank.model.apiserver.creation import create
 from wavetank.model.apiserver.custom import merged_by, not_looked_at, struct_of_row
@@ -104,6 +104,10 @@ class Call:
     def unknown(self) -> str:
         """Return the ``fieldValidation`` mode, which determines how unknown fields are handled."""
         return self.query.get("fieldValidation") or "Warn"
+
+    def read(self, data: Any, text: str = "") -> tuple[Any, tuple[str, ...]]:
+        """Decode an object of the request's kind; see :func:`read_object`."""
+        return read_object(data, self.route, self.unknown, text, self.admission.disabled_gates)
 
 
 def tracked(call: Call, obj: Any, found: KeyValue | None = None) -> Any:
@@ -195,7 +199,7 @@ def list_objects(call: Call) -> Part:
 def create_object(call: Call) -> Part:
     """Handle a POST to a collection."""
     data = parse(call.body)
-    obj, warnings = read_object(data, call.route, call.unknown, call.body)
+    obj, warnings = call.read(data, call.body)
     obj = in_namespace(obj, call.route)
     missing = yield from no_namespace(call.route.namespace)
     if missing is not None:
@@ -210,7 +214,7 @@ def created(call: Call, request: Create, version: int = 0, warnings: tuple[str, 
     """Create the object, and render the response with the warnings of admission."""
     response = yield from create(request, call.now, call.terms, version)
     if response.ok:
-        warnings += yield from security_warnings(About(CREATE, response.obj), call.terms)
+        warnings += yield from admission_warnings(About(CREATE, response.obj), call.terms)
     return answered(call, response, warnings)
 
 
@@ -280,7 +284,7 @@ def rewrite_object(call: Call, make: Make) -> Part:
     if not result.ok or not call.release.warns:
         return result, ()
     about = About(UPDATE, result.obj, stored[-1], route.subresource)
-    warnings = yield from security_warnings(about, call.terms)
+    warnings = yield from admission_warnings(about, call.terms)
     if any(each.metadata.generation == result.obj.metadata.generation for each in stored):
         return result, warnings
     rendered = object_json(result.obj, result.resource_version, route.api_version, call.release)
@@ -290,7 +294,7 @@ def rewrite_object(call: Call, make: Make) -> Part:
 def replace_object(call: Call) -> Part:
     """Handle a PUT of an object or its status. Some kinds allow create on update."""
     route, data = call.route, parse(call.body)
-    obj, warnings = read_object(data, route, call.unknown, call.body)
+    obj, warnings = call.read(data, call.body)
     obj = as_addressed(obj, route)
     sent = to_store(obj)
     if route.subresource == "finalize" and not (data.get("spec") or {}).get("finalizers"):
@@ -335,7 +339,7 @@ def patch_object(call: Call) -> Part:
         if call.release.leaves_nulls and "strategic" in call.content_type:
             after = _with_nulls(before, after, patch)
         try:
-            obj, warnings[:] = read_object(after, route, call.unknown, call.body)
+            obj, warnings[:] = call.read(after, call.body)
         except Unreadable as error:
             raise patched_to_nonsense(str(error)) from None
         sent = tracked(call, to_store(as_addressed(obj, route)), found)

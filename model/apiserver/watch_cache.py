@@ -19,6 +19,7 @@ from typing import Any
 
 from attrs import field
 
+from wavetank.model.api.config import ROOT_CA
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
@@ -234,6 +235,8 @@ def _with(window: Window | None, since: int, change: Change, capacity: int) -> W
 def streams_of(obj: Any) -> tuple[str, ...]:
     """Return the streams on which an object's changes appear."""
     kind: str = obj.kind
+    if kind == "ConfigMap" and obj.metadata.name == ROOT_CA:  # its publisher watches it by name
+        return kind, f"{kind}@{ROOT_CA}"
     node_of = kind_named(kind).node_of
     node = "" if node_of is None else node_of(obj)
     return (kind, f"{kind}@{node}") if node else (kind,)

@@ -15,8 +15,12 @@ FULL_STATUS = "full-workload-status"
 annotations that only clients read, as they always do in the ``served`` model.
 """
 
+BUDGET_CONDITIONS = "budget-conditions"
+"""A flag of the model only. With 1, PodDisruptionBudgets get the condition DisruptionAllowed."""
+
 FLAGS: FrozenMap[str, int] = FrozenMap(
     {
+        BUDGET_CONDITIONS: 0,
         FULL_STATUS: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,

@@ -378,11 +378,11 @@ def _hang_up(plane: ControlPlane, action: HangUp) -> Moved:
 def client_rules(admission: Admission = ON_BY_DEFAULT) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for the exchanges between external clients and the API server.
 
-    ``admission`` is the admission control applied to their writes.
+    ``admission`` is the admission control applied to their writes, unless the state has its own.
     """
 
     def called(plane: ControlPlane, action: Call) -> Moved:
-        return _called(plane, action, admission)
+        return _called(plane, action, plane.admission or admission)
 
     def nobodys(fields: int) -> tuple[Sequence[str], ...]:
         return ((),) * fields

@@ -12,6 +12,8 @@ from functools import lru_cache
 from sys import intern
 from typing import TYPE_CHECKING, Any
 
+from attrs import field
+
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind_names import (
@@ -26,6 +28,7 @@ from wavetank.model.api.kind_names import (
 from wavetank.model.api.kinds import store_key, store_prefix
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import Queries, choices
+from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.api_server import ApiServer
 from wavetank.model.apiserver.ranges import RangeAllocation
 from wavetank.model.apiserver.requests import Request
@@ -160,6 +163,7 @@ class ControlPlane(Queries):
     - ``sent``: with a replicated etcd, the transactions that no etcd server has applied yet, by
       call id.
     - ``stalled``: the API servers that receive no events from etcd, sorted.
+    - ``admission``: the admission configuration of a complete cluster, or None in any other.
     """
 
     config: KubeConfig
@@ -182,6 +186,7 @@ class ControlPlane(Queries):
     applied: Count = 0
     sent: FrozenMap[str, Sent] = FrozenMap()
     stalled: tuple[str, ...] = ()
+    admission: Admission | None = field(default=None, repr=False, metadata={"digest": False})
 
     def now(self, process: Process) -> int:
         """Return the time on the process's own clock, in seconds."""

@@ -167,6 +167,12 @@ class KubeConfig:
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
       fields select them. ``kubelet`` records that the cluster has no simulated nodes.
+    - ``complete``: the cluster behaves like a real one whatever its initial objects are. Only the
+      served models support this, and ``worlds/served_cluster.py`` sets it. The next three fields
+      apply only to such a cluster.
+    - ``feature_gates``: the gates that differ from the defaults of ``release``.
+    - ``disabled_admission_plugins``: as in ``--disable-admission-plugins``.
+    - ``root_ca``: the PEM certificate in ``kube-root-ca.crt``; "" for a placeholder.
     """
 
     nodes: tuple[Node, ...] = (
@@ -213,3 +219,7 @@ class KubeConfig:
     quorums: FrozenMap[str, int] = FrozenMap()
     counts_devices: bool = False
     disabled_controllers: tuple[str, ...] = ()
+    complete: bool = False
+    feature_gates: FrozenMap[str, bool] = FrozenMap()
+    disabled_admission_plugins: tuple[str, ...] = ()
+    root_ca: str = ""

@@ -58,6 +58,7 @@ longer time. Expectations and unschedulable pods wait for 300.
 
 DECIDES_NOTHING = (
     "config",
+    "admission",
     "mint",
     "clock",
     "wishes",

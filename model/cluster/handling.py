@@ -73,6 +73,12 @@ def handler_of(plane: ControlPlane, process: ProcessName, number: int) -> Runnin
         return handling.waiting
     assert server.cache is not None
     request = plane.processes[process].running[number].request
+    if plane.admission is not None:
+        from wavetank.model.apiserver.complete import begun_in_complete_cluster  # rarely needed
+
+        now, cache = plane.clock, server.cache
+        if running := begun_in_complete_cluster(request, now, cache, plane.admission, process):
+            return running
     is_upgraded = server.name in plane.config.upgraded_api_servers
     return begun(request, plane.clock, server.cache, is_upgraded)
 

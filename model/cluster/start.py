@@ -160,7 +160,7 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
     if stream == "CSINode":
         return binds_claims(config) and cast.may_meet((stream,), kinds)
     if stream == Node.kind:
-        return any(map(_stays_near, (*config.objects, *config.edits)))
+        return config.complete or any(map(_stays_near, (*config.objects, *config.edits)))
     return cast.may_meet((stream,), kinds)
 
 
@@ -180,8 +180,8 @@ def _is_labelled(obj: KubeObject) -> bool:
 
 
 def binds_claims(config: KubeConfig) -> bool:
-    """Return whether claims get bound to volumes: the initial objects include a binder's kind."""
-    return not {obj.kind for obj in config.objects}.isdisjoint(BINDER.for_kinds)
+    """Return whether claims get bound: the cluster is complete, or starts with a binder's kind."""
+    return config.complete or not {obj.kind for obj in config.objects}.isdisjoint(BINDER.for_kinds)
 
 
 def _add_process(

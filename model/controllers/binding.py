@@ -50,6 +50,9 @@ from wavetank.model.sorts import ProcessName
 
 AVAILABLE, BOUND, RELEASED = "Available", "Bound", "Released"
 
+WAITS_FOR_CONSUMER, NO_VOLUME = "waiting for the first consumer", "no matching PersistentVolume"
+"""The notes of a reconcile that leaves a claim unbound."""
+
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
@@ -68,7 +71,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     if waits_for_a_pod(storage_class) and not named and key not in dict(map(claimant, candidates)):
         selected = claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
         if not selected:
-            return Reconciled(note="waiting for the first consumer")
+            return Reconciled(note=WAITS_FOR_CONSUMER)
         node = view.get(Node, selected)
         candidates = volumes_for(claim, storage_class, candidates, node)
     if candidates:
@@ -76,7 +79,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         is_reserved = claimant(volume) == (key, claim.metadata.uid)
         response = Response() if is_reserved else (yield view.update(with_claim(volume, claim)))
     elif storage_class is None or storage_class.provisioner == BY_HAND or named:
-        return Reconciled(note="no matching PersistentVolume")
+        return Reconciled(note=NO_VOLUME)
     else:
         volume = provisioned(claim, storage_class, node)
         response = yield Create(volume)

@@ -3,8 +3,7 @@
 Models ``pkg/controller/endpoint``. Terminating pods are omitted. Endpoints objects have no owner
 reference; those with this controller's label are deleted with their Service.
 
-Not modelled: truncation at 1,000 addresses, and mirroring of user-written Endpoints into
-EndpointSlices.
+Not modelled: truncation at 1,000 addresses.
 """
 
 from __future__ import annotations

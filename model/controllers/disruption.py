@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from wavetank.model.api.carried import items_of
 from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import (
@@ -17,6 +18,8 @@ from wavetank.model.api.policy import (
     PodDisruptionBudgetSpec,
     PodDisruptionBudgetStatus,
 )
+from wavetank.model.api.times import format_time
+from wavetank.model.api.wire import NOTHING
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.asks import (
@@ -27,6 +30,7 @@ from wavetank.model.client.asks import (
     has_failed,
 )
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.client.view import View
 from wavetank.model.controllers.budget import DELETION_TIMEOUT, Budget, Guarded, budget_status
 from wavetank.model.evolve import evolve
@@ -84,11 +88,35 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
             disrupted_pods=FrozenMap(kept),
         )
         again = min((DELETION_TIMEOUT - evicted[name] for name in kept), default=None)
+    if view.flag(BUDGET_CONDITIONS):
+        status = _with_condition(status, view.now, has_failed=counted is None)
     if counted is None or status != pdb.status:  # a failed count is always written
         response = yield from write(view, pdb, status)
         if not response.ok:
             return again_after(response)
     return Reconciled(requeue_after=again)
+
+
+def _with_condition(
+    status: PodDisruptionBudgetStatus, now: int, *, has_failed: bool
+) -> PodDisruptionBudgetStatus:
+    """Return the status with its DisruptionAllowed condition up to date."""
+    is_allowed = status.disruptions_allowed > 0
+    reason = "SufficientPods" if is_allowed else "SyncFailed" if has_failed else "InsufficientPods"
+    conditions = {each.get("type"): each for _, each in items_of(status.rest, "conditions")}
+    old = conditions.get("DisruptionAllowed", NOTHING)
+    is_same = old.get("status") == str(is_allowed)
+    conditions["DisruptionAllowed"] = FrozenMap(
+        {
+            "type": "DisruptionAllowed",
+            "status": str(is_allowed),
+            "reason": reason,
+            "message": "",
+            "observedGeneration": status.observed_generation,
+            "lastTransitionTime": old.get("lastTransitionTime") if is_same else format_time(now),
+        }
+    )
+    return evolve(status, rest=status.rest.set("conditions", tuple(conditions.values())))
 
 
 def write(

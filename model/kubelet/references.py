@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from wavetank.model.api.config import ROOT_CA as ROOT_CA
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.apiserver.requests import Get, Response
@@ -23,9 +24,6 @@ from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 from wavetank.model.sorts import Revision
 from wavetank.model.values import frozen
-
-ROOT_CA = "kube-root-ca.crt"
-"""ConfigMap that every namespace has. The model never creates it and assumes that it exists."""
 
 SYNC_SECONDS = 60
 """Maximum seconds between refreshes of a pod's volumes (``syncFrequency``)."""
@@ -101,7 +99,7 @@ def in_environment(pod: Pod, container: Container) -> Iterator[Reference]:
 
 
 def _one(pod: Pod, kind: str, source: Any, name: str) -> Iterator[Reference]:
-    if not source or not source.get(name) or source[name] == ROOT_CA:
+    if not source or not source.get(name) or source[name] == ROOT_CA:  # assumed to exist
         return
     entries = (source["key"],) if source.get("key") else ()
     entries += tuple(item.get("key", "") for item in source.get("items") or ())

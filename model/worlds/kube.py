@@ -14,7 +14,7 @@ from wavetank.model.canonical import OutlinedForm
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cast import NOTHING_ELSE, Cast, OnNodes, brought_by
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.form import form_of, go_on_alike, outline_of
 from wavetank.model.cluster.rules import plane_rules
@@ -121,7 +121,12 @@ def cast_of(
     )
     always = (*_collecting(tuple(stock), extra), *extra)
     names = {each.name for each in always}
-    on_request = [each for each in (*ON_REQUEST, *extra_schedulers) if each.name not in names]
+    optional = (*ON_REQUEST, *extra_schedulers)
+    if CLIENTS in names:  # imported here, so that models without clients do not load them
+        from wavetank.model.worlds.served_cluster import ONLY_FOR_CLIENTS
+
+        optional += ONLY_FOR_CLIENTS
+    on_request = [each for each in optional if each.name not in names]
     return Cast(always, on_request, brought_by(extra), on_nodes)
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.complete import complete_admission
 from wavetank.model.apiserver.http import ON_BY_DEFAULT
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.clients import OUTSIDE, client_rules
@@ -65,6 +66,13 @@ These are legacy kinds, ServiceAccounts, and the reasons why a pod is unschedula
 """
 
 
+def with_admission(plane: ControlPlane, admission: Admission) -> ControlPlane:
+    """Return an initial state with its own admission configuration, if its cluster is complete."""
+    if not plane.config.complete:
+        return plane
+    return evolve(plane, admission=complete_admission(admission, plane.config))
+
+
 def served_layer(
     extra: Iterable[Controller] = (),
     stock: Iterable[Controller] = FOR_CLIENTS,
@@ -79,6 +87,7 @@ def served_layer(
     return evolve(
         layer,
         name="served",
+        start=lambda config: with_admission(layer.start(config), admission),
         rules=(*layer.rules, *client_rules(admission), *operator_rules()),
         components=(*layer.components, Component("served", lambda plane: plane)),
     )

@@ -14,8 +14,8 @@ from wavetank.model.cluster.clients import OUTSIDE, client_rules
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Layer
 from wavetank.model.worlds.full import full_layer
-from wavetank.model.worlds.full_world import FullWorld
-from wavetank.model.worlds.served import BEGINS, FOR_CLIENTS
+from wavetank.model.worlds.full_world import FullConfig, FullWorld
+from wavetank.model.worlds.served import BEGINS, FOR_CLIENTS, with_admission
 
 
 def served_full_layer(
@@ -29,4 +29,9 @@ def served_full_layer(
     have the same name.
     """
     layer = full_layer((*extra, OUTSIDE), stock, more=client_rules(admission), begins=BEGINS)
-    return evolve(layer, name="served-full")
+
+    def start(config: FullConfig) -> FullWorld:
+        world = layer.start(config)
+        return evolve(world, plane=with_admission(world.plane, admission))
+
+    return evolve(layer, name="served-full", start=start)

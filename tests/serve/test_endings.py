@@ -56,7 +56,8 @@ class Client:
 
     @property
     def there(self) -> list[str]:
-        return [each.metadata.name for each in self.session.plane.objects("ConfigMap")]
+        names = (each.metadata.name for each in self.session.plane.objects("ConfigMap"))
+        return [name for name in names if name != "kube-root-ca.crt"]
 
 
 @pytest.fixture

@@ -47,7 +47,8 @@ class Client:
 
     def read(self, query: str = "") -> list[str]:
         found = thaw(self.ask("GET", NOTES + query).body)
-        return [each["metadata"]["name"] for each in found["items"]]
+        names = (each["metadata"]["name"] for each in found["items"])
+        return [name for name in names if name != "kube-root-ca.crt"]
 
     def watch(self) -> str:
         watch = self.session.call(Call("somebody", "GET", f"{NOTES}?watch=1"))
@@ -165,7 +166,7 @@ def test_without_send_initial_events_the_closing_bookmark_never_comes() -> None:
     client = Client("unstreamed@2")
     client.write("a")
     query = "watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=1"
-    for expected in (["ADDED", "BOOKMARK"], ["ADDED"]):
+    for expected in (["ADDED", "ADDED", "BOOKMARK"], ["ADDED", "ADDED"]):  # a, and the root CA
         watch = client.session.call(Call("somebody", "GET", f"{NOTES}?{query}"))
         assert isinstance(watch, str)
         assert [each.type for each in client.session.deliver(watch)] == expected

@@ -36,8 +36,9 @@ OWN = """
 
     @always("kube", source="our rules")
     def nobody_writes_notes(plane):
-        '''There are no ConfigMaps.'''
-        yield from (f"there is {note.metadata.name}" for note in plane.objects("ConfigMap"))
+        '''There are no ConfigMaps but the root CA.'''
+        names = {note.metadata.name for note in plane.objects("ConfigMap")}
+        yield from (f"there is {name}" for name in names - {"kube-root-ca.crt"})
 """
 
 WRITES = """

@@ -37,7 +37,7 @@ def test_the_endpoints_of_a_service_follow_the_pods_of_a_replication_controller(
     (pod,) = (
         each for each in ask("GET", "pods")["items"] if "deletionTimestamp" not in each["metadata"]
     )
-    (row,) = ask("GET", "endpoints", accept=TABLE)["rows"]
+    (row,) = ask("GET", "endpoints/web", accept=TABLE)["rows"]
     assert row["cells"][:2] == ["web", f"{pod['status']['podIP']}:8080"]
 
     ask("DELETE", "services/web")

@@ -88,9 +88,8 @@ def test_a_zero_of_the_wrong_type_is_refused(fields):
     assert Session(empty_cluster()).call(call("POST", PODS, pod(**fields))).code == 400
 
 
-def test_a_gated_field_is_refused_if_validation_is_strict_and_otherwise_dropped():
+def test_a_gated_field_is_dropped_with_a_warning_even_if_validation_is_strict():
     session, body = Session(empty_cluster()), pod(lifecycle={"stopSignal": "SIGUSR1"})
-    refused = session.call(call("POST", f"{PODS}?fieldValidation=Strict", body))
-    assert refused.code == 400 and "ContainerStopSignals" in repr(refused)
-    assert session.call(call("POST", PODS, body)).code == 201
+    created = session.call(call("POST", f"{PODS}?fieldValidation=Strict", body))
+    assert created.code == 201 and "ContainerStopSignals" in created.headers["Warning"]
     assert "SIGUSR1" not in repr(session.plane.object("Pod", "default/web"))

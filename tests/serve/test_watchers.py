@@ -39,7 +39,7 @@ class Watcher:
         """The notes that it hears of, until its watch ends."""
         with self.connection.makefile("rb") as lines:
             for line in lines:
-                if line.startswith(b"{"):
+                if line.startswith(b"{") and b"kube-root-ca.crt" not in line:
                     yield json.loads(line)["object"]["metadata"]["name"]
 
 

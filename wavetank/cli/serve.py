@@ -82,6 +82,18 @@ def add_to(commands: Any) -> None:
         "without nodes (default: *)",
     )
     add(
+        "--feature-gates",
+        default="",
+        metavar="GATE=BOOL,...",
+        help="Keep or drop the fields that these feature gates guard (default: as in the release)",
+    )
+    add(
+        "--disable-admission-plugins",
+        default="",
+        metavar="NAME,...",
+        help="Do not run these admission plugins, such as ServiceAccount",
+    )
+    add(
         "--faults",
         metavar="FAULT,...",
         help="Inject these faults at random: all, none, or a list such as lost,conflict "
@@ -134,10 +146,10 @@ def run(options: argparse.Namespace) -> int:
     seed, without = _random_faults(options)
     session = None if options.again is None else read_session(options.again)
     if session is not None:
-        if options.paths or seed is not None or faults:
+        if options.paths or seed is not None or faults or options.feature_gates:
             raise BadInput(
                 "--again takes its cluster and faults from the recording; "
-                "leave out manifests, --faults and --fault"
+                "leave out manifests, --feature-gates, --faults and --fault"
             )
         faults = session.oddities
     with serving(
@@ -150,6 +162,9 @@ def run(options: argparse.Namespace) -> int:
         save=folder,
         on_broken=tell,
         controllers=options.controllers,
+        feature_gates=options.feature_gates,
+        disable_admission_plugins=options.disable_admission_plugins,
+        as_is=session is not None,
     ) as cluster:
         code, is_interrupted = 0, False
         if options.after_dashes:
@@ -165,14 +180,14 @@ def run(options: argparse.Namespace) -> int:
         if options.record is not None:
             cluster.record(options.record)
         cluster.rest()
-        broken = cluster.broken
+        broken, notices = cluster.broken, cluster.notices
         steps, unchecked = cluster.steps, len(cluster.unchecked)
         differences = (
             ()
             if session is None
             else tuple(divergences_by_client(session.requests, cluster.requests))
         )
-    for each in differences:
+    for each in (*notices, *differences):
         warn(each)
     found = f"{format_count(len(broken), 'invariant')} violated" if broken else "no violation found"
     failure = f"{options.after_dashes[0]} failed with exit code {code}; " if code else ""

@@ -12,19 +12,21 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from time import time as now
 from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.feature_gates import parse_gate_settings
 from wavetank.model.api.times import format_time
+from wavetank.model.apiserver.complete import OPTIONAL_PLUGINS
 from wavetank.model.cluster.clients import Call, watches_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.worlds.served_cluster import SYSTEM_NAMESPACES, complete_cluster
+from wavetank.model.worlds.served_cluster import with_namespaces as with_namespaces
 from wavetank.report.output_file import write_atomically
 from wavetank.serve.controller_selection import with_controllers
 from wavetank.serve.fault_schedule import FaultSchedule
@@ -33,22 +35,12 @@ from wavetank.serve.recorded_session import requests_of
 from wavetank.serve.server import HOST, SessionServer
 from wavetank.serve.session import SPARE_SERVER_LAGS, Session, SessionViolation
 from wavetank.serve.time_mode import TimeMode
-from wavetank.support.errors import BadInput
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.trace_file import dump_trace, read_trace
 
-DEFAULT_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
-"""The namespaces that every cluster has."""
+DEFAULT_NAMESPACES = SYSTEM_NAMESPACES
 
 MAX_FAULTS = 10_000
-
-
-def with_namespaces(config: KubeConfig) -> KubeConfig:
-    """Return the configuration with the default namespaces and those that its objects use."""
-    existing = {obj.metadata.name for obj in config.objects if obj.kind == Namespace.kind}
-    used = {obj.metadata.namespace for obj in config.objects if obj.metadata.namespace}
-    missing = sorted({*DEFAULT_NAMESPACES, *used} - existing)
-    added = tuple(Namespace(ObjectMeta(name, "")) for name in missing)
-    return evolve(config, objects=(*added, *config.objects))
 
 
 def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
@@ -59,16 +51,41 @@ def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
 
 def empty_cluster() -> KubeConfig:
     """Return a cluster of three empty nodes with capacity for ten pods each."""
-    return with_namespaces(KubeConfig(objects=(), counts_devices=True))
+    return complete_cluster(KubeConfig(objects=()))
 
 
-def load_cluster_config(paths: Sequence[str]) -> KubeConfig:
-    """Load a cluster from manifests, or an empty one if there are none. Raises ``BadInput``."""
-    if not paths:
-        return empty_cluster()
-    from wavetank.inventory.configuration import load_manifest_world
+def load_cluster_config(paths: Sequence[str], feature_gates: str = "") -> KubeConfig:
+    """Load a complete cluster from manifests, or an empty one if there are none.
 
-    return with_namespaces(load_manifest_world(paths).config)
+    ``feature_gates`` is a list such as ``A=true,B=false``. Raises ``BadInput``.
+    """
+    settings, config = _gate_settings(feature_gates), KubeConfig(objects=())
+    if paths:
+        from wavetank.inventory.configuration import load_manifest_world
+        from wavetank.manifests import gated_fields
+
+        with gated_fields.feature_gates(feature_gates) if settings else nullcontext():
+            config = load_manifest_world(paths).config
+    return complete_cluster(config, settings)
+
+
+def _gate_settings(text: str) -> dict[str, bool]:
+    try:
+        return parse_gate_settings(text)
+    except ValueError as error:
+        raise BadInput(f"--feature-gates: {error}") from None
+
+
+def _without_admission_plugins(config: KubeConfig, names: str) -> KubeConfig:
+    """Return the configuration with a list of plugins disabled. Raises ``BadInput``."""
+    disabled = tuple(filter(None, map(str.strip, names.split(","))))
+    for name in disabled:
+        if name not in OPTIONAL_PLUGINS:
+            raise BadInput(
+                f"--disable-admission-plugins: unknown plugin {truncate_name(name)!r}"
+                f"{did_you_mean(name, OPTIONAL_PLUGINS)}"
+            )
+    return evolve(config, disabled_admission_plugins=disabled) if disabled else config
 
 
 def build_kubeconfig(url: str) -> dict[str, Any]:
@@ -121,6 +138,11 @@ class Cluster:
         return self._door.session.unchecked
 
     @property
+    def notices(self) -> tuple[str, ...]:
+        """What the cluster has stored but does not enforce, and what it has assumed."""
+        return self._door.session.notices
+
+    @property
     def steps(self) -> int:
         """The number of actions so far."""
         return len(self._door.session.run.actions)
@@ -146,10 +168,11 @@ class Cluster:
 
     def settle(self) -> None:
         """Run the controllers, the scheduler and the kubelets until they are idle."""
-        self._do(lambda: self._door.move(self._door.session.settle))
+        self._do(self._door.release_jobs)
 
     def pass_time(self, seconds: int) -> None:
         """Advance simulated time by ``seconds``, then settle."""
+        self._do(self._door.session.release_jobs)
         self._do(lambda: self._door.move(lambda: self._door.session.pass_time(seconds)))
 
     def end_watches(self) -> None:
@@ -188,6 +211,9 @@ def serving(
     save: Path | None = None,
     on_broken: Callable[[SessionViolation], None] = lambda broken: None,
     controllers: str = "*",
+    feature_gates: str = "",
+    disable_admission_plugins: str = "",
+    as_is: bool = False,
 ) -> Iterator[Cluster]:
     """Serve a cluster for the duration of a ``with`` block.
 
@@ -198,11 +224,18 @@ def serving(
     - ``port``: the port to listen on, or 0 for any free port.
     - ``save``: the directory for the traces of violations, or None not to save them.
     - ``controllers``: the built-in components to run, such as ``*,-scheduler`` or ``none``.
+    - ``feature_gates``: the gates that differ from their defaults, such as ``A=true,B=false``.
+    - ``disable_admission_plugins``: the plugins that do not run, such as ``ServiceAccount``.
+    - ``as_is``: serve ``config`` without adding the behaviour and objects of a real cluster.
 
     Raises ``BadInput`` for invalid arguments.
     """
     pace = TimeMode.parse(time)
-    config = evolve(config or load_cluster_config(paths), counts_devices=True)
+    if config is None:
+        config = load_cluster_config(paths, feature_gates)
+    elif not as_is:
+        config = complete_cluster(config, _gate_settings(feature_gates))
+    config = _without_admission_plugins(config, disable_admission_plugins)
     config = with_controllers(config, controllers)
     if pace.is_real and not config.begins:
         config = evolve(config, begins=format_time(int(now())))

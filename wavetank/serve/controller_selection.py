@@ -8,12 +8,16 @@ from __future__ import annotations
 
 from attrs import evolve
 
+from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT
 from wavetank.model.cluster.cast import KUBELETS
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
+from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.worlds.kube import ON_REQUEST
 from wavetank.model.worlds.served import FOR_CLIENTS
+from wavetank.model.worlds.served_cluster import DEFAULT_STORAGE_CLASS, ONLY_FOR_CLIENTS
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 _ALIASES = {
@@ -30,11 +34,11 @@ _ALIASES = {
 
 _NOT_SIMULATED = frozenset(
     """bootstrapsigner certificatesigningrequestapproving certificatesigningrequestcleaner
-    certificatesigningrequestsigning cloudnodelifecycle clusterroleaggregation csrapproving
-    csrcleaner csrsigning devicetainteviction endpointslicemirroring ephemeralvolume
+    certificatesigningrequestsigning cloudnodelifecycle csrapproving
+    csrcleaner csrsigning devicetainteviction
     kubeapiserverservingclustertrustbundlepublisher legacyserviceaccounttokencleaner nodeipam
     noderoute persistentvolumeexpander podcertificaterequestcleaner resourceclaim
-    rootcacertificatepublisher route selinuxwarning service servicecidr servicelb
+    route selinuxwarning service servicecidr servicelb
     serviceaccounttoken storageversiongarbagecollector storageversionmigrator tokencleaner ttl
     validatingadmissionpolicystatus volumeattributesclassprotection""".split()  # noqa: SIM905
 )
@@ -48,7 +52,9 @@ def _normalized(name: str) -> str:
 
 def component_names() -> tuple[str, ...]:
     """Return the names of the components that can be switched off."""
-    optional = (each.name for each in ON_REQUEST if each.name.endswith("-controller"))
+    optional = (
+        each.name for each in (*ON_REQUEST, *ONLY_FOR_CLIENTS) if each.name.endswith("-controller")
+    )
     return tuple(dict.fromkeys((*(each.name for each in FOR_CLIENTS), *optional, KUBELETS)))
 
 
@@ -84,4 +90,10 @@ def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
     disabled = disabled_by(selection)
     if KUBELETS in disabled:
         config = evolve(config, nodes=(), spare_nodes=(), static_pods=())
+    if BINDER.name in disabled:  # nothing would provision its volumes
+        objects = tuple(each for each in config.objects if each != DEFAULT_STORAGE_CLASS)
+        config = evolve(config, objects=objects)
+    if SERVICE_ACCOUNTS.name in disabled:  # as envtest does
+        plugins = (*config.disabled_admission_plugins, SERVICE_ACCOUNT)
+        config = evolve(config, disabled_admission_plugins=plugins)
     return evolve(config, disabled_controllers=disabled) if disabled else config

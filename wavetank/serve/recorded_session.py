@@ -18,6 +18,7 @@ from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.world import Action
 from wavetank.serve.fault_schedule import InjectedFault
+from wavetank.serve.on_demand import SYSTEM
 from wavetank.support.errors import BadInput
 from wavetank.traces.secrets import redact_calls
 from wavetank.traces.trace_file import read_trace
@@ -61,7 +62,7 @@ def read_session(path: Path) -> RecordedSession:
 
 def requests_of(actions: Iterable[Action]) -> tuple[Call, ...]:
     """Return the client requests among ``actions``."""
-    return tuple(each for each in actions if isinstance(each, Call))
+    return tuple(each for each in actions if isinstance(each, Call) and each.client != SYSTEM)
 
 
 def describe_divergence(before: Sequence[Call], now: Sequence[Call]) -> str:

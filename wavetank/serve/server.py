@@ -29,6 +29,8 @@ from wavetank.serve.session import Session
 from wavetank.serve.time_mode import (
     BOOKMARK_INTERVAL_S,
     IDLE_LIMIT_S,
+    JOB_VISIBLE_S,
+    MAX_JOB_HOLD_S,
     QUIET_S,
     WAITING_IDLE_LIMIT_S,
     TimeMode,
@@ -68,6 +70,7 @@ class SessionServer:
         self._last = 0.0
         self._still = 0
         self._is_awaited = False
+        self._jobs_held: tuple[float, asyncio.TimerHandle] | None = None
         self._server: asyncio.Server | None = None
 
     async def start(self, port: int = 0) -> int:
@@ -84,6 +87,8 @@ class SessionServer:
             self._server.close()
         for task in self._tasks:
             task.cancel()
+        if self._jobs_held is not None:
+            self._jobs_held[1].cancel()
         for connection in tuple(self._connections):
             connection.close()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -99,6 +104,25 @@ class SessionServer:
         if not self._only_heartbeats(before):
             self._still = 0
         self._deliver()
+
+    def _hold_jobs(self) -> None:
+        """Keep finished Jobs until the client that has just created one has had time to see it."""
+        now, held = monotonic(), self._jobs_held
+        since = now if held is None else held[0]
+        if held is not None:
+            held[1].cancel()
+        seconds = min(JOB_VISIBLE_S, since + MAX_JOB_HOLD_S - now)
+        self._jobs_held = since, asyncio.get_running_loop().call_later(seconds, self.release_jobs)
+        self.session.hold_jobs()
+
+    def release_jobs(self) -> None:
+        """Let the TTL controller delete Jobs again, and run all components until they are idle."""
+        if self._jobs_held is not None:
+            self._jobs_held[1].cancel()
+            self._jobs_held, self._still = None, 0
+            self.session.release_jobs()
+            self._asked.set()
+        self.move(self.session.settle)
 
     def _only_heartbeats(self, revision: int) -> bool:
         events = self.session.plane.store.events_after(revision)
@@ -235,6 +259,8 @@ class SessionServer:
             self._is_awaited = True
         elif self.pace.works:
             self._still = 0
+            if self.session.has_created_expiring_job:
+                self._hold_jobs()
             if self.faults is not None:
                 self.faults.turn()
             self.move(self.session.settle)

@@ -20,8 +20,10 @@ from wavetank.invariants.applicability import applicable_to
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
+from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
+from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.apiserver.watch_cache import EVERYTHING, streams_of
 from wavetank.model.apiserver.watching import WatchEvent
@@ -40,10 +42,16 @@ from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.servers import Compact, ServerReceives
 from wavetank.model.cluster.work import CatchUp, Relist
+from wavetank.model.controllers.attach_detach import ATTACH_DETACH
+from wavetank.model.controllers.binding import BINDER
+from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUMES
+from wavetank.model.controllers.job.time_to_live import TIME_TO_LIVE
 from wavetank.model.controllers.node_lifecycle import MONITOR
 from wavetank.model.controllers.pod_garbage import SWEEP
+from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import HEARTBEAT
 from wavetank.model.kubelet.probing import is_before_its_probes
@@ -53,6 +61,7 @@ from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Tr
 from wavetank.runs.run import Run
 from wavetank.runs.step_failures import EVERY_STEP_ENDS
 from wavetank.serve.fault_schedule import InjectedFault
+from wavetank.serve.on_demand import OnDemand
 from wavetank.traces.record import build_trace, describe_provenance
 from wavetank.traces.saving import save_traces
 from wavetank.traces.secrets import redact_trace
@@ -64,6 +73,12 @@ if TYPE_CHECKING:
 
 MAX_SETTLE_ROUNDS = 100
 """Maximum number of catch-up rounds. Two controllers that undo each other never settle."""
+
+
+VOLUME_CONTROLLERS = frozenset(
+    each.name for each in (ATTACH_DETACH, BINDER, CLAIM_PROTECTION, EPHEMERAL_VOLUMES)
+)
+"""Controllers that have no work for a pod without claims, and may receive its events late."""
 
 
 def informers_to_relist(plane: ControlPlane) -> tuple[str, ...]:
@@ -91,9 +106,12 @@ def affected_processes(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
     informers = plane.informers
     watching: set[ProcessName] = set()
     for event in plane.store.events_after(told):
+        obj = event.current.value
+        lacks_claims = isinstance(obj, Pod) and not any(claims_of(obj))
         watching.update(informers.get(EVERYTHING, ()))
-        for stream in streams_of(event.current.value):
-            watching.update(informers.get(stream, ()))
+        for stream in streams_of(obj):
+            watchers = informers.get(stream, ())
+            watching.update(set(watchers) - VOLUME_CONTROLLERS if lacks_claims else watchers)
     return [
         name
         for name, process in ((name, plane.processes[name]) for name in plane.names)
@@ -179,6 +197,9 @@ class Session:
         self.struck: Sequence[InjectedFault] = ()
         self._told = -1
         self._past: deque[tuple[int, int]] = deque()
+        self._holds_jobs = False
+        is_complete = self.plane.config.complete
+        self._on_demand = OnDemand(self.plane, self._system_call) if is_complete else None
         self._spare = tuple(self.plane.servers)[self.plane.config.api_servers :]
 
     @property
@@ -203,12 +224,37 @@ class Session:
             for _, key in process.later
         )
 
+    @property
+    def notices(self) -> tuple[str, ...]:
+        """What the cluster has stored but does not enforce, and what it has assumed."""
+        return () if self._on_demand is None else tuple(self._on_demand.notices)
+
+    @property
+    def has_created_expiring_job(self) -> bool:
+        """Whether the last request created a Job with ``ttlSecondsAfterFinished``."""
+        return self._on_demand is not None and any(
+            isinstance(each, ApiEvent)
+            and (each.kind, each.verb) == ("Job", "created")
+            and each.obj.spec.ttl_seconds_after_finished is not None
+            for each in self.seen
+        )
+
+    def hold_jobs(self) -> None:
+        """Pause the controller that deletes finished Jobs."""
+        self._holds_jobs = True
+
+    def release_jobs(self) -> None:
+        """Resume the controller that deletes finished Jobs."""
+        self._holds_jobs, self._told = False, -1
+
     def definitions(self) -> tuple[CustomResourceDefinition, ...]:
         """Return the CustomResourceDefinitions that currently exist."""
         return self.plane.objects(CustomResourceDefinition.kind)
 
     def call(self, call: Call) -> HttpResponse | str:
         """Handle a client's request. Return the response or, for a watch, the watch's name."""
+        if self._on_demand is not None:
+            self._on_demand.prepare(call)
         call = self.alter(call)
         if call.server in self._spare:
             self._follow_late(call.server)
@@ -217,10 +263,20 @@ class Session:
             self.catch_up(CLIENTS)  # the API server follows etcd even when nothing else runs
         for seen in self.seen:
             if isinstance(seen, Responded):
-                return seen.response
+                if self._on_demand is None or call.method == "GET":
+                    return seen.response
+                return self._on_demand.with_notices(seen.response, self.seen)
             if isinstance(seen, WatchOpened):
                 return seen.watch
         return failure(500, "internal error in the simulated API server", "InternalError")
+
+    def _system_call(self, call: Call) -> int:
+        """Perform a write of the cluster's own, without faults, and return its status code."""
+        loses_leader, self.loses_leader = self.loses_leader, False
+        codes = [each.response.code for each in self.answered(call) if isinstance(each, Responded)]
+        self.catch_up(CLIENTS)
+        self.loses_leader = loses_leader
+        return codes[0] if codes else 500
 
     def answered(self, call: Call) -> Iterable[Observation]:
         """Run a request to completion and return the observations."""
@@ -261,11 +317,16 @@ class Session:
             plane = self.plane
             revision = plane.store.revision
             for name in affected_processes(plane, idle_at):
-                self.catch_up(name)
+                if name in VOLUME_CONTROLLERS and not self.plane.is_watching(name, Pod.kind):
+                    self.take(Relist(f"{name}/{Pod.kind}"))
+                if not (self._holds_jobs and name == TIME_TO_LIVE.name):
+                    self.catch_up(name)
             if idle_at < 0 or revision - idle_at > plane.config.watch_window:
                 for informer in informers_to_relist(self.plane):
                     self.take(Relist(informer))
             self._run_containers()
+            if self._on_demand is not None and self.plane.store.revision == revision:
+                self._on_demand.follow_up(self.plane)
             if self.plane.store.revision == revision and self.plane.machines is plane.machines:
                 self._told = revision
                 break
@@ -354,6 +415,8 @@ class Session:
                 self._keep(each)
             run.cuts, run.findings = [], ()
         seen = run.seen
+        if self._on_demand is not None:
+            self._on_demand.observe(seen, self.plane)
         if self._spare and self.now > moment:
             self._past.append((moment, revision))
             for server in {each.server for each in watches_of(self.plane).values()} - {""}:

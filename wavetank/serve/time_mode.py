@@ -55,6 +55,15 @@ MAX_RATE = 1000
 QUIET_S = 0.02
 """Real seconds without a request after which the clients count as quiet."""
 
+JOB_VISIBLE_S = 5.0
+"""Real seconds for which a client's new Job is safe from its ``ttlSecondsAfterFinished``.
+
+A simulated Job ends at once, where a real one runs long enough for its creator to open a watch.
+"""
+
+MAX_JOB_HOLD_S = 30.0
+"""Real seconds after which expired Jobs are deleted even if clients keep creating new ones."""
+
 IDLE_LIMIT_S = 60
 """Simulated seconds with only heartbeats after which time stops until the next request."""
 

@@ -35,6 +35,7 @@ from wavetank.invariants.kube.oracle.kubelet_syncs import (
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
 from wavetank.invariants.kube.oracle.state import is_not_a_success, machines
+from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.kinds import store_key
@@ -81,7 +82,7 @@ def containers_start_with_what_they_need(
                 binary = current.value.rest.get("binaryData") if references is from_volumes else ()
                 if key not in {*current.value.data, *(binary or ())}:
                     yield f"{name} was started without the required key {key} of {read}"
-        claims = sum(1 for _ in _claim_names(pod.spec))
+        claims = len(claim_keys(pod))
         if after.machines[node].attaches and len(sandbox.volumes) != claims:
             yield (
                 f"{name} was started with {len(sandbox.volumes)} of its {claims} persistent "

@@ -31,6 +31,7 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
     return (
         _has_priority_class(plane, spec)
+        and not _may_be_denied_by_policy(plane)
         and not is_rejected_in(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
         and all(_fits_quota(quota, spec) for quota in quotas)
@@ -41,6 +42,17 @@ def has_quota_on(plane: ControlPlane, namespace: str, *names: str) -> bool:
     """Return whether a quota in the namespace limits a resource whose name ends in one of these."""
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
     return any(name.endswith(names) for q in quotas for name in q.spec.rest.get("hard") or ())
+
+
+def _may_be_denied_by_policy(plane: ControlPlane) -> bool:
+    """Return whether an enforced ValidatingAdmissionPolicy has a rule for pods."""
+    policies = plane.stored_objects("ValidatingAdmissionPolicy") if plane.config.complete else ()
+    return any(
+        resource.partition("/")[0] in ("pods", "replicasets", "*")
+        for each in policies
+        for rule in each.spec.rest["matchConstraints"].get("resourceRules") or ()
+        for resource in rule.get("resources") or ()
+    )
 
 
 def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:

@@ -50,8 +50,8 @@ _TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "re
 
 @depends_on("config")
 def has_volume_binder(plane: ControlPlane) -> bool:
-    """Return whether claims get bound: the configuration has a volume or a StorageClass."""
-    return _has_volumes(plane.config.objects)
+    """Return whether claims get bound: the cluster is complete, or has a volume or a class."""
+    return plane.config.complete or _has_volumes(plane.config.objects)
 
 
 @once
@@ -63,7 +63,10 @@ def claim_keys(pod: Pod) -> list[str]:
     """Return the keys of the PersistentVolumeClaims that the pod uses."""
     volumes = (pod.spec.rest.get("volumes") or ()) if pod.spec.rest else ()
     sources = (each.get("persistentVolumeClaim") for each in volumes)
-    return [f"{pod.metadata.namespace}/{each['claimName']}" for each in sources if each]
+    names = [each["claimName"] for each in sources if each]
+    if "wavetank.dev/ephemeral-claims" in pod.metadata.annotations:
+        names += (f"{pod.metadata.name}-{each['name']}" for each in volumes if "ephemeral" in each)
+    return [f"{pod.metadata.namespace}/{name}" for name in names]
 
 
 def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> list[Node]:

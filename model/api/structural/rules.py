@@ -130,7 +130,7 @@ def _in_order_of(value: Any, old: Any, node: Node) -> Any:
     return old
 
 
-def _spellings(name: str) -> tuple[str, ...]:
+def spellings(name: str) -> tuple[str, ...]:
     """Return the escaped names by which a rule can refer to a field."""
     if name in _RESERVED.split():
         return name, f"__{name}__"
@@ -148,7 +148,7 @@ def _typed(value: Any, node: Node) -> Any:
             spelled: _typed(item, of_field(node, name) or {})
             for name, item in value.items()
             if item is not None or "properties" not in node
-            for spelled in (_spellings(name) if "properties" in node else (name,))
+            for spelled in (spellings(name) if "properties" in node else (name,))
         }
     if isinstance(value, list):
         return [_typed(item, of_items(node)) for item in value]

@@ -12,6 +12,7 @@ from collections.abc import Callable, Generator, Mapping
 from typing import Any
 
 from wavetank.model.api.access import GROUP as RBAC_GROUP
+from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import ObjectMeta, names_in_key
@@ -34,6 +35,10 @@ from wavetank.model.apiserver.admission.hooks import (
 from wavetank.model.apiserver.admission.lifecycle import ending_definition, namespace_refuses
 from wavetank.model.apiserver.admission.limits import with_default_limits, within_limits
 from wavetank.model.apiserver.admission.new_nodes import with_taint
+from wavetank.model.apiserver.admission.pod_volumes import (
+    with_account_and_token,
+    with_ephemeral_claims,
+)
 from wavetank.model.apiserver.admission.priority import (
     one_default,
     with_priority,
@@ -44,7 +49,8 @@ from wavetank.model.apiserver.admission.runtimes import with_runtime
 from wavetank.model.apiserver.admission.size import too_large
 from wavetank.model.apiserver.admission.storage_in_use import with_protection
 from wavetank.model.apiserver.admission.tolerations import with_tolerations
-from wavetank.model.apiserver.asks import Part
+from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.apiserver.errors import invalid
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared
@@ -58,6 +64,8 @@ _CHANGING: Plugins = {
     (Pod.kind, CREATE): {
         config.LIMIT_RANGER: with_default_limits,
         config.SERVICE_ACCOUNT: with_account,
+        config.ACCOUNT_TOKEN: with_account_and_token,
+        config.EPHEMERAL_CLAIMS: lambda about: with_ephemeral_claims(about.obj),
         config.PRIORITY: with_priority,
         config.TOLERATIONS: with_tolerations,
         config.RUNTIME: with_runtime,
@@ -149,11 +157,45 @@ def refused(about: About, terms: Terms) -> Part:
     for name, plugin in _REFUSING.get((about.subject.kind, about.occasion), {}).items():
         if rejection is None and name in plugins:
             rejection = yield from plugin(about)
+    is_definition = isinstance(about.obj, CustomResourceDefinition)
+    if rejection is None and is_definition and config.RULE_COMPILATION in plugins:
+        rejection = _uncompiled_rules(about)
+    if rejection is None and (yield from _has_policies(terms)):
+        from wavetank.model.apiserver.admission.policies import refused_by_policies
+
+        rejection = yield from refused_by_policies(about, terms)
     if rejection is None and config.VALIDATING in plugins:
         rejection = yield from refused_by_hooks(about, terms)
     if rejection is None and config.QUOTA in plugins:
         rejection = yield from within_quota(about, terms.dry_run)
     return rejection
+
+
+def _uncompiled_rules(about: About) -> Response | None:
+    """Return the rejection of a definition whose new CEL rules do not compile, or None."""
+    from wavetank.model.api.structural.rule_checking import rule_errors
+
+    if about.old is not None and about.old.spec.versions == about.obj.spec.versions:
+        return None
+    causes = tuple(rule_errors(about.obj))
+    return invalid(about.obj.kind, about.name, causes) if causes else None
+
+
+def _has_policies(terms: Terms) -> Part:
+    """Return whether the server enforces admission policies and one is bound."""
+    return config.POLICY in terms.admission.plugins and bool(
+        (yield SomeFromCache(config.POLICY_BINDING_KIND))
+    )
+
+
+def admission_warnings(about: About, terms: Terms) -> Part:
+    """Return the warnings of Pod Security and of admission policies for an admitted write."""
+    warnings = yield from pod_security.security_warnings(about, terms)
+    if not (yield from _has_policies(terms)):
+        return warnings
+    from wavetank.model.apiserver.admission.policies import policy_warnings
+
+    return (*warnings, *(yield from policy_warnings(evolve(about, defined=terms.row), terms)))
 
 
 def weighed(

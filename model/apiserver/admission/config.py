@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.api.causes import nearest
+from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
 from wavetank.model.api.structural.rules import Rules
 from wavetank.model.apiserver.admission.behaviour import Answers, Down, Webhook
 from wavetank.model.frozen_map import FrozenMap
@@ -30,6 +31,13 @@ INGRESS_CLASS = "DefaultIngressClass"
 MUTATING = "MutatingAdmissionWebhook"
 VALIDATING = "ValidatingAdmissionWebhook"
 QUOTA = "ResourceQuota"
+POLICY = "ValidatingAdmissionPolicy"
+POLICY_KIND, POLICY_BINDING_KIND = POLICY, f"{POLICY}Binding"
+
+ACCOUNT_TOKEN = "ServiceAccountToken"
+EPHEMERAL_CLAIMS = "EphemeralClaims"
+RULE_COMPILATION = "RuleCompilation"
+"""These three steps and ``POLICY`` run only in a complete cluster (``apiserver/complete.py``)."""
 
 PLUGINS = (
     LIFECYCLE,
@@ -66,12 +74,14 @@ class Admission:
       configurations. An annotation on the configuration takes precedence.
     - ``others``: the behaviour of all other webhooks.
     - ``rules``: the evaluator of CEL validation rules, or None to skip those rules.
+    - ``disabled_gates``: the feature gates that are off. Their fields are dropped from requests.
     """
 
     plugins: tuple[str, ...] = DEFAULT
     webhooks: FrozenMap[str, Webhook] = FrozenMap()
     others: Webhook = Down()
     rules: Rules | None = None
+    disabled_gates: frozenset[str] = DISABLED_BY_DEFAULT
 
 
 def plugins(enable: Iterable[str] = (), disable: Iterable[str] = ()) -> tuple[str, ...]:

@@ -17,7 +17,10 @@ from wavetank.model.apiserver.asks import Part, SomeFromCache
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 
-_SYSTEM = {"system-cluster-critical": 2_000_000_000, "system-node-critical": 2_000_001_000}
+SYSTEM_PRIORITIES = {
+    "system-cluster-critical": 2_000_000_000,
+    "system-node-critical": 2_000_001_000,
+}
 _PREEMPTS = "PreemptLowerPriority"
 
 
@@ -65,7 +68,7 @@ def class_of(name: str, classes: tuple[PriorityClass, ...]) -> Any:
         if each.metadata.name == name:
             return each
     if name:
-        value = _SYSTEM.get(name)
+        value = SYSTEM_PRIORITIES.get(name)
         return None if value is None else _nobodys(value, name)
     defaults = [each for each in classes if each.global_default]
     return min(defaults, key=lambda each: each.value, default=_nobodys(0, ""))

@@ -13,6 +13,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
+from wavetank.conform.cluster import replay
 from wavetank.conform.cluster.proxy import GateProxy, run_proxy
 from wavetank.conform.cluster.replay import FLAGS
 from wavetank.conform.cluster.scenario_client import JSON, ScenarioClient, Send
@@ -32,8 +33,9 @@ CONTROLLERS = (
     "persistentvolume-binder pv-protection pvc-protection replicaset replicationcontroller "
     "resourcequota statefulset ttl-after-finished"
 )
-FEATURE_GATES = "--feature-gates=MaxUnavailableStatefulSet=true"
-"""Feature gates for what the model always has and 1.34 has only on request."""
+FEATURE_GATES = "--feature-gates=" + ",".join(
+    f"{gate}={str(is_on).lower()}" for gate, is_on in replay.FEATURE_GATES.items()
+)
 
 PROGRAMS = {
     "kube-controller-manager": (

@@ -15,11 +15,9 @@ from wavetank.conform.cluster.snapshots import ROUND_SECONDS
 from wavetank.conform.cluster.themes import ScenarioSpec
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
-from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.service import Service, ServiceSpec
-from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT
 from wavetank.model.apiserver.requests import target_of
 from wavetank.model.client.process import free_keys
 from wavetank.model.cluster.clients import Call, Responded
@@ -35,10 +33,10 @@ from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Layer, Transition
 from wavetank.model.worlds.served import FOR_CLIENTS, served_layer
+from wavetank.model.worlds.served_cluster import complete_cluster
 
 FLAGS = FrozenMap(
     {
@@ -63,12 +61,8 @@ DEFAULT_CONTROLLERS = tuple(
     JOB_1_34 if each is JOB else each for each in FOR_CLIENTS if each not in _DISABLED_BY_DEFAULT
 )
 
-_PREFER_CLOSE_SERVICE = Service(
-    ObjectMeta("near"), ServiceSpec(rest=Rest({"trafficDistribution": "PreferClose"}))
-)
-"""A Service with ``trafficDistribution``. The model reports endpoint zones only if one can
-exist.
-"""
+FEATURE_GATES = FrozenMap({"MaxUnavailableStatefulSet": True})
+"""The feature gates that differ from their defaults, in both the recorder and the model."""
 
 FAILURE_RATE = 0.3
 """Share of the controllers' requests that fail when faults are injected."""
@@ -116,10 +110,9 @@ class _Cluster:
         besides = [each for name in story.get("besides", ()) for each in OPTIONAL_CONTROLLERS[name]]
         config = KubeConfig(
             nodes=(),
-            objects=(StorageClass(ObjectMeta("unused", ""), "example.com/disks"),),
-            edits=(_PREFER_CLOSE_SERVICE,),
+            objects=(),
             controllers=(*(each.name for each in (*DEFAULT_CONTROLLERS, *besides)), CLIENTS),
-            schedulers=(SchedulerConfig(),),
+            disabled_admission_plugins=(SERVICE_ACCOUNT,),
             watch_window=10_000,
             flags=FLAGS,
             stale_controller_consistency=story["release"] >= "1.36",
@@ -127,7 +120,7 @@ class _Cluster:
             begins=format_time(begins),
             release=story["release"],
         )
-        self.plane = _layer().start(config)
+        self.plane = _layer().start(complete_cluster(config, FEATURE_GATES, storage_class=False))
         self.broken: list[str] = []
         self._refused, self._random = refused, Random(begins)
         self._readings = _checker().start(self.plane)[0]

@@ -90,7 +90,7 @@ def serve_api_server(release: Release = CURRENT) -> Iterator[ServedApiServer]:
         watch_window=EVENTS_KEPT,
         release=release.name,
     )
-    with serving(config=with_namespaces(alone), time="manual") as cluster:
+    with serving(config=with_namespaces(alone), time="manual", as_is=True) as cluster:
         server = ServedApiServer(cluster)
         try:
             yield server

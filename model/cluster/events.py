@@ -1,0 +1,271 @@
+"""The Events that the controllers, the scheduler and the kubelets report, derived from a step.
+
+Reasons and messages follow the ``Eventf`` calls of each component. Nothing in the model reads
+Events, so they are not part of any reconcile: a served cluster derives them from the observations,
+and hunts do not pay for them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, NamedTuple
+
+from wavetank.model.api.claims import class_name, class_of
+from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.meta import Condition, condition, controller_of
+from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.apiserver.requests import Bind, Create, Delete
+from wavetank.model.client.observed import Answered, ReconcileRan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.controllers.binding import BINDER, NO_VOLUME, WAITS_FOR_CONSUMER
+from wavetank.model.world import Observation
+
+NORMAL, WARNING = "Normal", "Warning"
+
+
+class Subject(NamedTuple):
+    """The object that an Event is about."""
+
+    api_version: str
+    kind: str
+    namespace: str
+    name: str
+    uid: str
+
+
+class Report(NamedTuple):
+    """One occurrence of an Event. Equal reports are one Event with a count."""
+
+    subject: Subject
+    component: str
+    type: str
+    reason: str
+    message: str
+
+
+Reports = Iterator[Report]
+
+_CREATORS = {
+    "ReplicaSet": ("replicaset-controller", "Created {kind}: {name}", "Deleted {kind}: {name}"),
+    "ReplicationController": (
+        "replication-controller",
+        "Created {kind}: {name}",
+        "Deleted {kind}: {name}",
+    ),
+    "Job": ("job-controller", "Created {kind}: {name}", "Deleted {kind}: {name}"),
+    "DaemonSet": ("daemonset-controller", "Created {kind}: {name}", "Deleted {kind}: {name}"),
+    "CronJob": ("cronjob-controller", "Created {kind} {name}", "Deleted {kind} {name}"),
+    "StatefulSet": (
+        "statefulset-controller",
+        "create Pod {name} in StatefulSet {owner} successful",
+        "delete Pod {name} in StatefulSet {owner} successful",
+    ),
+}
+"""By the kind of an owner: its controller, and the messages for a creation and a deletion."""
+
+
+def reports_of(seen: Observation, plane: ControlPlane) -> Reports:
+    """Yield the Events for an observation. ``plane`` is the state after its step."""
+    if isinstance(seen, ApiEvent):
+        if seen.by in plane.processes and (derive := _BY_KIND.get(seen.kind)):
+            yield from derive(seen)
+    elif isinstance(seen, Answered):
+        if isinstance(seen.request, Create) and seen.response.code in (400, 403, 422, 500):
+            yield from _failed_creation(seen.request.obj, seen.response.message)
+    elif isinstance(seen, ReconcileRan) and seen.process == BINDER.name:
+        yield from _unbound_claim(seen, plane)
+
+
+def _about(obj: Any) -> Subject:
+    meta = obj.metadata
+    return Subject(kind_named(obj.kind).api_version, obj.kind, meta.namespace, meta.name, meta.uid)
+
+
+def _owner_of(obj: Any) -> Subject | None:
+    owner = controller_of(obj)
+    if owner is None or owner.kind not in (*_CREATORS, "Deployment"):
+        return None
+    version = kind_named(owner.kind).api_version
+    return Subject(version, owner.kind, obj.metadata.namespace, owner.name, owner.uid)
+
+
+def _changed_condition(event: ApiEvent, type: str) -> Condition | None:
+    """Return the condition of this type if the write added it or changed what it says."""
+    new = condition(event.obj.status.conditions, type)
+    old = event.before and condition(event.before.status.conditions, type)
+    if new is None or (old and (old.status, old.message) == (new.status, new.message)):
+        return None
+    return new
+
+
+# -- Workload controllers -------------------------------------------------------------------------
+
+
+def _of_dependent(event: ApiEvent) -> Reports:
+    """Yield an owner's Event for the creation or deletion of its pod or Job."""
+    is_created = event.verb == "created"
+    is_deleted = isinstance(event.request, Delete) and not event.before.metadata.deletion_timestamp
+    owner = _owner_of(event.obj) if is_created or is_deleted else None
+    if owner is None or owner.kind not in _CREATORS:
+        return
+    component, created, deleted = _CREATORS[owner.kind]
+    if event.by.replace("-", "").startswith(component.replace("-", "").removesuffix("controller")):
+        text = created if is_created else deleted
+        message = text.format(
+            kind=event.kind.lower(), name=event.obj.metadata.name, owner=owner.name
+        )
+        reason = "SuccessfulCreate" if is_created else "SuccessfulDelete"
+        yield Report(owner, component, NORMAL, reason, message)
+
+
+def _failed_creation(obj: Any, why: str) -> Reports:
+    owner = _owner_of(obj)
+    if owner is not None and owner.kind in _CREATORS and "being terminated" not in why:
+        component = _CREATORS[owner.kind][0]
+        yield Report(owner, component, WARNING, "FailedCreate", f"Error creating: {why}")
+
+
+def _of_replica_set(event: ApiEvent) -> Reports:
+    owner, new = _owner_of(event.obj), event.obj.spec.replicas
+    old = 0 if event.before is None else event.before.spec.replicas
+    if owner is not None and old != new:
+        name, way = event.obj.metadata.name, "up" if new > old else "down"
+        message = f"Scaled {way} replica set {name} from {old} to {new}"
+        yield Report(owner, "deployment-controller", NORMAL, "ScalingReplicaSet", message)
+
+
+def _of_job(event: ApiEvent) -> Reports:
+    yield from _of_dependent(event)
+    job, component = _about(event.obj), "job-controller"
+    if _changed_condition(event, "Complete"):
+        yield Report(job, component, NORMAL, "Completed", "Job completed")
+    if failed := _changed_condition(event, "Failed"):
+        yield Report(job, component, WARNING, failed.reason, failed.message)
+    if suspended := _changed_condition(event, "Suspended"):
+        reason = "Suspended" if suspended.status == "True" else "Resumed"
+        yield Report(job, component, NORMAL, reason, f"Job {reason.lower()}")
+
+
+def _of_autoscaler(event: ApiEvent) -> Reports:
+    status = event.obj.status
+    if event.before is not None and status.last_scale_time != event.before.status.last_scale_time:
+        component, message = "horizontal-pod-autoscaler", f"New size: {status.desired_replicas}"
+        yield Report(_about(event.obj), component, NORMAL, "SuccessfulRescale", message)
+
+
+def _of_node(event: ApiEvent) -> Reports:
+    if event.before is not None and event.before.status.ready != event.obj.status.ready:
+        is_ready, node = event.obj.status.ready == "True", _about(event.obj)
+        component, reason = ("kubelet", "NodeReady") if is_ready else _NOT_READY
+        yield Report(node, component, NORMAL, reason, f"Node {node.name} status is now: {reason}")
+
+
+_NOT_READY = "node-controller", "NodeNotReady"
+
+
+# -- Volumes --------------------------------------------------------------------------------------
+
+_VOLUME_CONTROLLER = "persistentvolume-controller"
+
+
+def _of_claim(event: ApiEvent) -> Reports:
+    volume = event.obj.spec.rest.get("volumeName")
+    if volume == f"pvc-{event.uid}" and not event.before.spec.rest.get("volumeName"):
+        message = f"Successfully provisioned volume {volume}"
+        yield Report(
+            _about(event.obj), _VOLUME_CONTROLLER, NORMAL, "ProvisioningSucceeded", message
+        )
+
+
+def _unbound_claim(seen: ReconcileRan, plane: ControlPlane) -> Reports:
+    is_unbound = seen.note in (WAITS_FOR_CONSUMER, NO_VOLUME)
+    claim = plane.object(PersistentVolumeClaim, str(seen.key)) if is_unbound else None
+    if claim is None:
+        return
+    source, name = (_about(claim), _VOLUME_CONTROLLER), class_name(claim)
+    if seen.note == WAITS_FOR_CONSUMER:
+        message = "waiting for first consumer to be created before binding"
+        yield Report(*source, NORMAL, "WaitForFirstConsumer", message)
+    elif name and class_of(claim, plane.objects(StorageClass)) is None:
+        message = f'storageclass.storage.k8s.io "{name}" not found'
+        yield Report(*source, WARNING, "ProvisioningFailed", message)
+    else:
+        message = "no persistent volumes available for this claim"
+        yield Report(*source, NORMAL, "FailedBinding", message)
+
+
+# -- The scheduler and the kubelet ----------------------------------------------------------------
+
+_DISRUPTIONS = {
+    "PreemptionByScheduler": ("default-scheduler", NORMAL, "Preempted"),
+    "DeletionByTaintManager": ("taint-eviction-controller", NORMAL, "TaintManagerEviction"),
+    "TerminationByKubelet": ("kubelet", WARNING, "Evicted"),
+}
+"""The source, type and reason of the Event for each reason of a DisruptionTarget condition."""
+
+
+def _of_pod(event: ApiEvent) -> Reports:
+    yield from _of_dependent(event)
+    pod, old = event.obj, event.before
+    if old is None:
+        return
+    subject, scheduler = _about(pod), "default-scheduler"
+    if isinstance(event.request, Bind):
+        message = f"Successfully assigned {event.key} to {pod.spec.node_name}"
+        yield Report(subject, scheduler, NORMAL, "Scheduled", message)
+    scheduled = _changed_condition(event, "PodScheduled")
+    if scheduled is not None and scheduled.status == "False":
+        yield Report(subject, scheduler, WARNING, "FailedScheduling", scheduled.message)
+    disrupted = _changed_condition(event, "DisruptionTarget")
+    if disrupted is not None and disrupted.reason in _DISRUPTIONS:
+        message = disrupted.message or pod.status.rest.get("message", disrupted.reason)
+        yield Report(subject, *_DISRUPTIONS[disrupted.reason], message)
+    before = {each.name: each for each in _statuses(old)}
+    is_stopping = pod.metadata.deletion_timestamp and not old.metadata.deletion_timestamp
+    for status in _statuses(pod):
+        if is_stopping and status.state.running:
+            yield Report(subject, "kubelet", NORMAL, "Killing", f"Stopping container {status.name}")
+        if status != before.get(status.name):
+            for type, reason, message in _of_container(status, before.get(status.name), subject):
+                yield Report(subject, "kubelet", type, reason, message)
+
+
+def _statuses(pod: Any) -> tuple[ContainerStatus, ...]:
+    return (*pod.status.init_container_statuses, *pod.status.container_statuses)
+
+
+def _of_container(
+    new: ContainerStatus, old: ContainerStatus | None, pod: Subject
+) -> Iterator[tuple[str, str, str]]:
+    """Yield the type, reason and message for each change in a container's status."""
+    waiting = new.state.waiting
+    if new.state.running and (old is None or old.state.running != new.state.running):
+        yield NORMAL, "Pulled", f'Container image "{new.image}" already present on machine'
+        yield NORMAL, "Created", f"Created container: {new.name}"
+        yield NORMAL, "Started", f"Started container {new.name}"
+    elif new.state.running and old is not None and old.ready and not new.ready:
+        yield WARNING, "Unhealthy", "Readiness probe failed"
+    elif waiting is not None and (old is None or old.state.waiting != waiting):
+        why = waiting.rest.get("message", "")
+        if waiting.reason == "CrashLoopBackOff":
+            what = f"failed container {new.name} in pod {pod.name}_{pod.namespace}({pod.uid})"
+            yield WARNING, "BackOff", f"Back-off restarting {what}"
+        elif waiting.reason == "ImagePullBackOff":
+            yield NORMAL, "BackOff", f'Back-off pulling image "{new.image}"'
+        elif waiting.reason in ("ContainerCreating", "PodInitializing"):
+            if why and "not attached yet" not in why:
+                yield WARNING, "FailedMount", f"MountVolume.SetUp failed: {why}"
+        elif why:
+            yield WARNING, "Failed", f"Error: {why}"
+
+
+_BY_KIND: Mapping[str, Callable[[ApiEvent], Reports]] = {
+    "Pod": _of_pod,
+    "ReplicaSet": _of_replica_set,
+    "Job": _of_job,
+    "HorizontalPodAutoscaler": _of_autoscaler,
+    "Node": _of_node,
+    "PersistentVolumeClaim": _of_claim,
+}

@@ -1,0 +1,60 @@
+"""Ephemeral volume controller: creates a claim for each generic ephemeral volume of a pod.
+
+Models ``pkg/controller/volume/ephemeral``. The pod owns the claim, so the garbage collector deletes
+it with the pod. Work queue keys are pods.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.attachment import ephemeral_claims
+from wavetank.model.api.carried import within
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import is_deleting, names_in_key
+from wavetank.model.api.objects import decode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.client.asks import Reconciling, again_after
+from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
+from wavetank.model.program import program
+from wavetank.model.sorts import ProcessName
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """Create the missing claims of one pod."""
+    pod = view.get(Pod, key)
+    if pod is None or is_deleting(pod):
+        return None
+    for claim_key, template in ephemeral_claims(pod):
+        if view.get(PersistentVolumeClaim, claim_key) is None:
+            created: Response = yield Create(_claim(pod, claim_key, template))
+            if not created.ok:
+                return again_after(created)
+    return None
+
+
+def _claim(pod: Pod, key: str, template: Rest) -> PersistentVolumeClaim:
+    namespace, name = names_in_key(key)
+    metadata = thaw(within(template, "metadata")) | {"name": name, "namespace": namespace}
+    head = {"apiVersion": "v1", "kind": PersistentVolumeClaim.kind, "metadata": metadata}
+    claim: PersistentVolumeClaim = decode_object(head | {"spec": thaw(within(template, "spec"))})
+    return evolve(claim, metadata=evolve(claim.metadata, owner_references=(owner_of(pod),)))
+
+
+def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+    if event.kind == Pod.kind:
+        return (event.key,) if any(ephemeral_claims(event.obj)) else ()
+    # A deleted claim may be needed by a new pod with the name of its former owner.
+    return owner_key(Pod.kind, event) if event.type == "DELETED" else ()
+
+
+EPHEMERAL_VOLUMES = Controller(
+    name=ProcessName("ephemeral-volume-controller"),
+    watches=(Pod.kind, PersistentVolumeClaim.kind),
+    reconcile=reconcile,
+    keys=_keys,
+)

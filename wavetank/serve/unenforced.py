@@ -1,0 +1,67 @@
+"""Describes what a served cluster stores but does not act on, so that a pass is not mistaken."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.model.api.structural.rules import Rules, unlooked
+from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.admission.config import POLICY_KIND
+
+_BY_KIND = {
+    "APIService": "no request is proxied to it",
+    "CertificateSigningRequest": "no certificate is signed",
+    "CSIDriver": "no CSI driver runs",
+    "CSIStorageCapacity": "the scheduler ignores storage capacity",
+    "FlowSchema": "requests are never queued",
+    "Ingress": "no ingress controller runs",
+    "NetworkPolicy": "simulated pods send no traffic",
+    "PriorityLevelConfiguration": "requests are never queued",
+    "ResourceClaim": "devices are counted, but no allocation is written",
+    "ResourceClaimTemplate": "devices are counted, but no ResourceClaim is created",
+    "ServiceCIDR": "Services get addresses from the default range",
+    "VolumeAttachment": "no CSI driver runs",
+    "VolumeAttributesClass": "volumes are never modified",
+}
+
+
+def unenforced(obj: Any, before: Any, rules: Rules | None) -> Iterator[str]:
+    """Yield a message for each feature of a written object that has no effect.
+
+    ``before`` is the object that it replaces, or None. ``rules`` is the CEL evaluator.
+    """
+    for what, why in _features(obj, before, rules):
+        yield f"{what} is stored but not enforced: {why}"
+
+
+def _features(obj: Any, before: Any, rules: Rules | None) -> Iterator[tuple[str, str]]:
+    kind = obj.kind
+    if kind in _BY_KIND:
+        yield kind, _BY_KIND[kind]
+    elif kind == "Service" and obj.spec.type == "LoadBalancer":
+        yield "Service type LoadBalancer", "it gets no external address"
+    elif kind == "Secret" and obj.type == "kubernetes.io/service-account-token":
+        yield "A Secret for a service account token", "no token is filled in"
+    elif kind == "PersistentVolumeClaim":
+        if before is not None and before.spec.resources != obj.spec.resources:
+            yield "The new size of a PersistentVolumeClaim", "volumes are never expanded"
+        if obj.spec.rest.get("dataSource") or obj.spec.rest.get("dataSourceRef"):
+            yield "The data source of a PersistentVolumeClaim", "it need not exist"
+    elif kind == "Pod" and obj.spec.rest.get("ephemeralContainers"):
+        yield "An ephemeral container", "it is never started"
+    elif skipped := list(_unevaluated(obj, rules)):
+        why = f"the CEL evaluator does not support {' '.join(skipped[0].split())[:200]!r}"
+        why += f" and {len(skipped) - 1} more" if skipped[1:] else ""
+        why = why if rules else "install wavetank[cel] to evaluate CEL"
+        yield f"A rule of {kind} {obj.metadata.name}", why
+
+
+def _unevaluated(obj: Any, rules: Rules | None) -> Iterator[str]:
+    if obj.kind == POLICY_KIND:
+        from wavetank.model.apiserver.admission.policies import unevaluated
+
+        yield from unevaluated(obj.spec.rest, rules)
+    elif obj.kind == "CustomResourceDefinition":
+        for version in obj.spec.versions:
+            yield from unlooked(thaw(version.rest.get("schema")), rules)
