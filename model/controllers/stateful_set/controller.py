@@ -21,8 +21,10 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.asks import (
     Ask,
+    Recall,
     Reconciled,
     Reconciling,
+    Remember,
     again_after,
     has_failed,
 )
@@ -53,6 +55,7 @@ from wavetank.model.controllers.stateful_set.members import (
 )
 from wavetank.model.controllers.stateful_set.status import status_of
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
@@ -103,7 +106,13 @@ def reconcile_1_20(view: View, key: str) -> Reconciling:
     return (yield from _sync(view, key, as_of_1_20=True))
 
 
-def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
+@program
+def reconcile_1_34(view: View, key: str) -> Reconciling:
+    """Reconcile as Kubernetes 1.34 does: it can notice a pod's availability late."""
+    return (yield from _sync(view, key, as_of_1_20=False, polls=True))
+
+
+def _sync(view: View, key: str, *, as_of_1_20: bool, polls: bool = False) -> Reconciling:
     owner = view.get(StatefulSet, key)
     if owner is None:
         return Reconciled(note="the StatefulSet no longer exists")
@@ -130,7 +139,24 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
     if failed is not None and not failed.ok:
         return again_after(failed)
     wait = available_in(pods, owner.spec.min_ready_seconds, view.now)
+    if polls and (wait or status.available_replicas != owner.spec.replicas):
+        wait = yield from _poll_after(owner.spec.min_ready_seconds, key, view.now)
     return Reconciled(wait, f"its cache showed {len(pods)} of {owner.spec.replicas} desired pods")
+
+
+def _poll_after(seconds: int, key: str, now: int) -> Generator[Ask, Any, int | None]:
+    """Return the delay of a requeue after a whole ``minReadySeconds`` (``syncStatefulSet``).
+
+    The work queue keeps only the earliest timer of a key, so a pending one is not restarted.
+    """
+    if not seconds:
+        return None
+    timers: FrozenMap[str, int] = (yield Recall()) or FrozenMap()
+    due = now + seconds
+    if now < timers.get(key, now) < due:
+        due = timers[key]
+    yield Remember(timers.set(key, due))
+    return due - now
 
 
 def current_of(owner: StatefulSet, versions: Versions) -> ControllerRevision:
@@ -318,6 +344,9 @@ STATEFUL_SET = Controller(
     reads_its_writes=True,
     for_kinds=("StatefulSet",),
 )
+
+STATEFUL_SET_1_34 = evolve(STATEFUL_SET, reconcile=reconcile_1_34)
+"""The StatefulSet controller of Kubernetes 1.34."""
 
 STATEFUL_SET_1_20 = evolve(STATEFUL_SET, reconcile=reconcile_1_20)
 """The StatefulSet controller of Kubernetes 1.20."""

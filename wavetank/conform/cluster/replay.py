@@ -28,10 +28,11 @@ from wavetank.model.cluster.failures import RefuseWrite
 from wavetank.model.cluster.servers import follow_etcd
 from wavetank.model.cluster.work import ASKING, CatchUp, Receive, Reconcile, Send
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
-from wavetank.model.controllers.job.controller import JOB, JOB_1_34
+from wavetank.model.controllers.job.controller import JOB_1_34
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_1_34
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Layer, Transition
@@ -57,8 +58,9 @@ OPTIONAL_CONTROLLERS = {
 """Real controllers that run only if a scenario lists them, with their counterparts in the model."""
 
 _DISABLED_BY_DEFAULT = tuple(each for some in OPTIONAL_CONTROLLERS.values() for each in some)
+_AS_OF_1_34 = {each.name: each for each in (JOB_1_34, STATEFUL_SET_1_34)}
 DEFAULT_CONTROLLERS = tuple(
-    JOB_1_34 if each is JOB else each for each in FOR_CLIENTS if each not in _DISABLED_BY_DEFAULT
+    _AS_OF_1_34.get(each.name, each) for each in FOR_CLIENTS if each not in _DISABLED_BY_DEFAULT
 )
 
 FEATURE_GATES = FrozenMap({"MaxUnavailableStatefulSet": True})
