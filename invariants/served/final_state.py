@@ -239,7 +239,9 @@ def generalize(expected: Entries, found: Entries) -> Entries:
     def distance_within_kind(one: Sequence[Any], other: Sequence[Any]) -> int | None:
         if one[0].partition(" ")[0] != other[0].partition(" ")[0]:
             return None
-        return 1 + _distance(one[1], other[1]) + len(one[0]) - len(_shared_prefix(one[0], other[0]))
+        shared = _shared_prefix(one[0], other[0])
+        unshared_words = len(re.findall(r"[-/.]", one[0][len(shared) :]))
+        return 1 + _distance(one[1], other[1]) + unshared_words
 
     same, missing, extra = _pair(expected, found, _entry_distance)
     renamed, missing, extra = _pair(missing, extra, distance_within_kind)

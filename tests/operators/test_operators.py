@@ -1,6 +1,5 @@
 """Real operators in the tank: their bugs are found, and they are the same each time."""
 
-import asyncio
 import subprocess
 import sys
 from pathlib import Path
@@ -13,12 +12,11 @@ pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")
 
 from wavetank.hunts.budget import Budget
-from wavetank.operators.event_loop import SimulatedEventLoop
 from wavetank.operators.hunt import OperatorHunt, replay_with_operator
 from wavetank.operators.plan import OperatorPlan, plan_of
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.runner import OperatorRun, run_operator
-from wavetank.operators.timer_queue import TimerQueue
+from wavetank.operators.sandbox.loading import load_operator
 from wavetank.operators.user_operations import lifecycle_operations
 from wavetank.serve.cluster import load_cluster_config
 from wavetank.serve.fault_schedule import WRITES, FaultSchedule, InjectedFault
@@ -72,14 +70,6 @@ def undisturbed(hunted: OperatorHunt, steps: int = 1) -> OperatorRun:
 
 
 MAKES_A_MAP = 'ask("POST", MAPS, {"metadata": {"name": site["name"]}})'
-
-
-def test_hours_pass_at_once() -> None:
-    agenda = TimerQueue()
-    loop = SimulatedEventLoop(agenda, lambda loop, protocol: pytest.fail("no connection"))
-    loop.run_until_complete(asyncio.sleep(36_000))
-    assert agenda.now == pytest.approx(36_000)
-    loop.bury()
 
 
 def test_a_crash_between_two_writes_is_found_and_told_in_one_step() -> None:
@@ -163,7 +153,6 @@ def test_an_operator_that_is_not_the_same_each_time_is_told(tmp_path: Path) -> N
     ],
 )
 def test_what_is_no_operator_is_bad_input(tmp_path: Path, text: str, told: str) -> None:
-    pytest.importorskip("kopf", reason="pip install kopf")
     (tmp_path / "operator.py").write_text(text)
     with pytest.raises(BadInput, match=told):
         hunt(tmp_path / "operator.py").go(Budget(steps=1), 0)
@@ -175,8 +164,9 @@ def test_a_kopf_with_another_registry_gets_a_warning(monkeypatch: pytest.MonkeyP
     monkeypatch.delattr(
         next(c for c in classes if "get_all_handlers" in vars(c)), "get_all_handlers"
     )
+    monkeypatch.setattr(sys, "argv", [])
     with pytest.warns(RuntimeWarning, match="cannot list handlers"):
-        OperatorProgram(str(EXAMPLES / "websites.py")).start().close()
+        load_operator("kopf", None)
 
 
 def test_an_operator_needs_something_to_look_after() -> None:

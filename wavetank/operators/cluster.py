@@ -87,6 +87,7 @@ class OperatorCluster:
     - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
       attempt.
     - ``is_cut_short``: whether the run was stopped before its end, which then cannot be compared.
+    - ``state_before_rest``: the objects at the time when the faults stopped.
     - ``selected``: the names of the invariants that count, or None for all.
     """
 
@@ -104,6 +105,7 @@ class OperatorCluster:
         self.errors: list[str] = []
         self.refused: dict[str, float] = {}
         self.is_cut_short = False
+        self.state_before_rest: Entries = []
         self.selected: Collection[str] | None = None
         self._ended: float | None = None
         self._updated: dict[str, float] = {}
@@ -235,6 +237,7 @@ class OperatorCluster:
     def end_faults(self) -> None:
         """Stop injecting faults, heal the nodes, and restart crashed components."""
         self.fate.is_over, self.session.lags = True, False
+        self.state_before_rest = self.final_state()
         plane = self.session.plane
         for action in (
             *map(HealNode, plane.cut),

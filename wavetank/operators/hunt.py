@@ -44,6 +44,11 @@ Attempt = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
 MAX_SHRINK_RUNS = 60
 """Maximum number of runs spent on shrinking."""
 
+RESYNC_PATIENCE_S = 900
+"""Extra simulated seconds in which an operator may repair a wrong final state."""
+
+_MAY_HEAL = ("the_end_is_as_if_nothing_had_gone_wrong", "the_operator_leaves_nothing_behind")
+
 
 @frozen
 class OperatorCounterexample:
@@ -250,6 +255,8 @@ class OperatorHunt:
                 last = plan, outcome
                 for name in outcome.tank.broken:
                     if len(found) < findings and (new := symptoms_of(outcome, name) - known):
+                        if self._heals(plan, name, new):
+                            continue
                         last = self._record(plan, outcome, name, new, found)
                         known |= new | symptoms_of(last[1], name)
                 on_progress()
@@ -270,6 +277,18 @@ class OperatorHunt:
             self.undecided,
             tuple(self.refused),
         )
+
+    def _heals(self, plan: OperatorPlan, name: str, symptoms: set[str]) -> bool:
+        """Return whether the symptoms go away with time, for example at a periodic resync."""
+        if name not in _MAY_HEAL or not isinstance(self.runner, PythonRunner):
+            return False
+        patient = evolve(self.runner, patience=RESYNC_PATIENCE_S)
+        outcome = patient.run(self.config, plan.errands, FaultSchedule(plan.seed, plan.oddities))
+        self.runs += 1
+        self.steps += len(outcome.tank.session.run.actions)
+        if not self.oracle.judge(plan, outcome):
+            return False
+        return name not in outcome.tank.broken or not symptoms & symptoms_of(outcome, name)
 
     def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
         """Repeat a run. Return where it differs, or "" if the operator is deterministic."""

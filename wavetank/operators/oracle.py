@@ -58,7 +58,8 @@ class Oracle:
         if plan.errands not in self._references:
             plan = evolve(plan, oddities=())
             outcome = self._run(plan, self._config)
-            end = outcome.tank.final_state()
+            # A status field that still changes while nothing happens is a counter or a sample.
+            end = generalize_status(outcome.tank.final_state(), outcome.tank.state_before_rest)
             self._references[plan.errands] = _Reference(outcome, end, self._widen(plan, end))
             if self.can_judge(outcome):
                 outcome.tank.judge("")

@@ -1,32 +1,19 @@
-"""Loads and starts an unmodified operator from a Python file or module.
-
-Each start simulates a new process. The operator's modules are imported again, so no module-level
-state survives a crash.
-"""
+"""The name of a Python operator, as the user gave it."""
 
 from __future__ import annotations
 
-import importlib
-import importlib.util
-import inspect
-import sys
-import warnings
-from collections.abc import Coroutine
 from pathlib import Path
-from typing import Any
 
 from attrs import frozen
 
-from wavetank.contracts.extension_checks import error_location
 from wavetank.support.bundled_files import resolve_bundled
-from wavetank.support.errors import BadInput
 
 
 @frozen
 class OperatorProgram:
     """An operator, given by the ``name`` of a Python file or module.
 
-    It defines either kopf handlers or ``async def main()``.
+    It defines kopf handlers or ``main()``, or runs as a script.
     """
 
     name: str
@@ -35,91 +22,3 @@ class OperatorProgram:
     def path(self) -> Path | None:
         """The operator's file, or None for a module."""
         return resolve_bundled(Path(self.name)) if self.name.endswith(".py") else None
-
-    def start(self) -> Coroutine[Any, Any, Any]:
-        """Import the operator afresh and return its main coroutine. Raises ``BadInput``."""
-        kopf: Any = None
-        try:
-            kopf = importlib.import_module("kopf")
-            registry = type(kopf.get_default_registry())()  # has the default login handlers
-            kopf.set_default_registry(registry)
-        except ModuleNotFoundError:
-            pass
-        module = self._imported()
-        main = getattr(module, "main", None)
-        if inspect.iscoroutinefunction(main):
-            started: Coroutine[Any, Any, Any] = main()
-            return started
-        if kopf is None:
-            raise BadInput(
-                f"{self.name}: no `async def main()` found, and kopf is not installed: pip "
-                "install kopf"
-            )
-        if _lacks_handlers(registry):
-            raise BadInput(
-                f"{self.name}: not an operator: expected kopf handlers or `async def main()`"
-            )
-        operated: Coroutine[Any, Any, Any] = kopf.operator(
-            registry=registry, clusterwide=True, standalone=True
-        )
-        return operated
-
-    def _imported(self) -> Any:
-        path = self.path
-        try:
-            if path is None:
-                top = self.name.partition(".")[0]
-                for name in [each for each in sys.modules if each.partition(".")[0] == top]:
-                    del sys.modules[name]
-                return importlib.import_module(self.name)
-            if not path.is_file():
-                raise BadInput(f"{self.name}: no such file; expected a Python file or a module")
-            return _import_file(path)
-        except BadInput:
-            raise
-        except (Exception, SystemExit) as error:
-            location = error_location(error.__traceback__) or self.name
-            raise BadInput(
-                f"{location}: cannot be imported: {type(error).__name__}: {error}"
-            ) from None
-
-
-def _import_file(path: Path) -> Any:
-    """Import a file as a module. Its sibling modules are importable, and reloaded each time."""
-    folder = str(path.parent.resolve())
-    for name, module in tuple(sys.modules.items()):
-        file = getattr(module, "__file__", None) or ""
-        is_sibling = (
-            file.startswith(folder) and str(Path(file).parent) == folder
-        )  # cheap test first
-        if is_sibling and not name.startswith("wavetank."):
-            del sys.modules[name]
-    name = f"wavetank_operator_{path.stem}"
-    spec = importlib.util.spec_from_file_location(name, path)
-    assert spec is not None and spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[name] = module
-    sys.path.insert(0, folder)
-    try:
-        spec.loader.exec_module(module)
-    finally:
-        sys.path.remove(folder)
-    return module
-
-
-def _lacks_handlers(registry: Any) -> bool:
-    """Return whether kopf's registry is known to be empty.
-
-    kopf has no public way to ask. If its private attributes have changed, the check is skipped with
-    a warning.
-    """
-    kinds = ("_watching", "_changing", "_spawning", "_indexing")
-    try:
-        return not any(getattr(registry, kind).get_all_handlers() for kind in kinds)
-    except AttributeError:
-        warnings.warn(
-            "cannot list handlers with this version of kopf; assuming the operator has some",
-            RuntimeWarning,
-            stacklevel=1,
-        )
-        return False

@@ -1,20 +1,30 @@
-"""Runs an operator, restarting it after each crash or exit, until it has converged."""
+"""Runs a Python operator on simulated time until it has converged.
+
+Each start, also after a crash or an exit, is a new process (see ``sandbox``). This module is the
+simulator's side of the exchange with that process.
+"""
 
 from __future__ import annotations
 
+import signal
 from collections.abc import Sequence
+from functools import lru_cache
+from itertools import count
+from math import inf
+from pathlib import Path
 from typing import Any
 
 from attrs import frozen
 
-from wavetank.operators.blocking_socket import BlockingSocket
-from wavetank.operators.determinism import deterministic_environment
-from wavetank.operators.event_loop import BusyLoopError, SimulatedEventLoop, require_cluster_address
+from wavetank.operators.fork_server import ForkServer
 from wavetank.operators.interface import OperatorRun as OperatorRun
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.simulation import OperatorSimulation
+from wavetank.operators.transport import ServerConnection
 from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.fault_schedule import FaultSchedule
+from wavetank.serve.wire import BadRequestError
+from wavetank.support.errors import BadInput
 
 RESTART_DELAY_S = 10.0
 """Seconds before an operator that exited on its own is restarted."""
@@ -23,11 +33,21 @@ MAX_WARNINGS = 200
 """Maximum number of operator warnings that are kept."""
 
 
+@lru_cache(maxsize=2)
+def _fork_server(program: OperatorProgram, _directory: Path) -> ForkServer:
+    """Return the fork server of an operator. Its name may be relative to the working directory."""
+    return ForkServer(program)
+
+
 @frozen
 class PythonRunner:
-    """The :class:`OperatorRunner` for a Python operator, which runs on simulated time."""
+    """The :class:`OperatorRunner` for a Python operator, which runs on simulated time.
+
+    ``patience`` is the number of extra seconds that a run continues after the faults stop.
+    """
 
     program: OperatorProgram
+    patience: float = 0
 
     @property
     def name(self) -> str:
@@ -38,71 +58,116 @@ class PythonRunner:
         self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator to the end."""
-        return run_operator(self.program, config, errands, fate)
+        return run_operator(self.program, config, errands, fate, self.patience)
 
 
 def run_operator(
-    program: OperatorProgram, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+    program: OperatorProgram,
+    config: Any,
+    errands: Sequence[UserOperation],
+    fate: FaultSchedule,
+    patience: float = 0,
 ) -> OperatorRun:
     """Run the operator to the end. Raises ``BadInput`` if ``program`` is not an operator."""
-    tank = OperatorSimulation(config, errands, fate)
-    agenda = tank.agenda
-    warnings: list[str] = []
-    exit_reasons: list[str] = []
-
-    def connect(address: tuple[str, int], *_: Any, **__: Any) -> BlockingSocket:
-        require_cluster_address(*address)
-        return BlockingSocket(agenda, tank.ask, lambda: tank.is_up)
-
-    def hear(words: str) -> None:
-        if tank.is_up and len(warnings) < MAX_WARNINGS:
-            warnings.append(words)
-
-    with deterministic_environment(agenda, fate.seed, connect, hear) as begin:
-        tank.begin()
-        incarnation = 0
-        while not tank.is_over:
-            incarnation += 1
-            begin(incarnation)
-            _run_until_exit(program, tank, exit_reasons)
-            restart_at = agenda.now + tank.down
-            while agenda.now < restart_at and not tank.is_over:
-                agenda.go_on(restart_at)
+    server = _fork_server(program, Path.cwd())
+    try:
+        tank = OperatorSimulation(config, errands, fate, patience)
+        supervisor = _Supervisor(server, tank)
+        supervisor.run()
+    except BaseException:
+        server.close()  # a life may still be using the channel
+        _fork_server.cache_clear()
+        raise
     return OperatorRun(
         tank,
         tuple(errands),
         tuple(fate.struck),
         tuple(tank.log),
-        tuple(warnings),
-        tuple(exit_reasons),
+        tuple(supervisor.warnings),
+        tuple(supervisor.exit_reasons),
     )
 
 
-def _run_until_exit(
-    program: OperatorProgram, tank: OperatorSimulation, exit_reasons: list[str]
-) -> None:
-    loop = SimulatedEventLoop(tank.agenda, tank.connect)
-    tank.is_up, tank.stop = True, loop.stop
-    main = loop.create_task(program.start())
+class _Supervisor:
+    """Starts the operator's processes in one run, and connects them to the cluster."""
 
-    def end(task: Any) -> None:
-        if tank.is_up and not tank.is_over:
-            error = None if task.cancelled() else task.exception()
-            reason = (
-                "its main coroutine returned"
-                if error is None
-                else f"{type(error).__name__}: {error}"
+    def __init__(self, server: ForkServer, tank: OperatorSimulation) -> None:
+        self._server, self._tank = server, tank
+        self.warnings: list[str] = []
+        self.exit_reasons: list[str] = []
+        self._connections: dict[int, ServerConnection] = {}
+        self._deliveries: list[tuple[int, bytes | None]] = []
+
+    def run(self) -> None:
+        tank = self._tank
+        tank.begin()
+        for life in count(1):
+            self._deliveries.clear()
+            tank.is_up = True
+            self._server.fork(tank.agenda.now, f"{tank.fate.seed} {life}")
+            while (message := self._server.receive())[0] == "wait":
+                self._take_turn(*message[1:])
+            if tank.is_up and not tank.is_over:
+                is_busy = message[1] == -signal.SIGPROF
+                self._exit("it is stuck in a busy loop" if is_busy else f"exit code {message[1]}")
+            while self._connections:
+                self._connections.popitem()[1].is_closed = True
+            restart_at = tank.agenda.now + tank.down
+            while tank.agenda.now < restart_at and not tank.is_over:
+                tank.agenda.go_on(restart_at)
+            if tank.is_over:
+                return
+
+    def _take_turn(self, now: float, deadline: float, reports: list[tuple[Any, ...]]) -> None:
+        """Handle what the operator did, then run the cluster until the operator has work."""
+        tank, agenda = self._tank, self._tank.agenda
+        if now > agenda.now:
+            agenda.go_on(now)
+        for report in reports:
+            self._handle(*report)
+        while tank.is_up and not tank.is_over:
+            if agenda.next_due > agenda.now and (self._deliveries or agenda.now >= deadline):
+                deliveries, self._deliveries = self._deliveries, []
+                self._server.channel.send(agenda.now, agenda.next_due, deliveries)
+                return
+            agenda.go_on(None if deadline == inf else deadline)
+        self._server.channel.send()
+
+    def _handle(self, kind: str, *values: Any) -> None:
+        match kind, *values:
+            case "data", number, data:
+                self._receive(number, data)
+            case "close", number if number in self._connections:
+                self._connections.pop(number).is_closed = True
+            case "log", message, is_error, raised:
+                if len(self.warnings) < MAX_WARNINGS:
+                    self.warnings.append(f"{message} {raised}".rstrip())
+                if raised:
+                    self._tank.note_error(raised)
+                elif is_error:
+                    self._tank.tell(f"the operator logs an error: {message}")
+            case "refused", attempt:
+                self._tank.note_refusal(attempt)
+            case "imported", names:
+                self._server.libraries += names
+            case "invalid", reason if not self._tank.fate.struck:
+                raise BadInput(reason)
+            case "invalid" | "exit", reason:
+                self._exit(reason)
+
+    def _receive(self, number: int, data: bytes) -> None:
+        if number not in self._connections:
+            self._connections[number] = ServerConnection(
+                self._tank.ask,
+                lambda content: self._deliveries.append((number, content)),
+                lambda: self._deliveries.append((number, None)),
             )
-            exit_reasons.append(reason)
-            tank.tell(f"the operator exits: {reason}")
-            tank.kill(RESTART_DELAY_S)
+        try:
+            self._connections[number].receive(data)
+        except BadRequestError as error:
+            self._connections[number].answer(error.answer)
 
-    main.add_done_callback(end)
-    try:
-        loop.run_forever()
-    except BusyLoopError:
-        exit_reasons.append("it is stuck in a busy loop")
-        tank.kill(RESTART_DELAY_S)
-    finally:
-        tank.is_up, tank.stop = False, lambda: None
-        loop.bury()
+    def _exit(self, reason: str) -> None:
+        self.exit_reasons.append(reason)
+        self._tank.tell(f"the operator exits: {reason}")
+        self._tank.kill(RESTART_DELAY_S)

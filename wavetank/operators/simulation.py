@@ -6,8 +6,7 @@ watch events delivered, controllers run and user operations sent.
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -16,7 +15,7 @@ from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.cluster import BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.timer_queue import TimerQueue
-from wavetank.operators.transport import MemoryTransport, ServerConnection
+from wavetank.operators.transport import ServerConnection
 from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.fault_schedule import CONTROLLERS, WATCH, FaultSchedule
 from wavetank.serve.fault_schedule import USER as USERS
@@ -49,17 +48,25 @@ MAX_EXCHANGES = 10_000
 class OperatorSimulation(OperatorCluster):
     """The cluster side of one operator run on simulated time.
 
+    ``patience`` is the number of extra seconds that the run continues after the faults stop.
+
     - ``is_up``: whether the operator is running.
     - ``down``: if it is not, the seconds until its restart.
     - ``is_over``: whether the run has ended.
     """
 
-    def __init__(self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule) -> None:
+    def __init__(
+        self,
+        config: Any,
+        errands: Sequence[UserOperation],
+        fate: FaultSchedule,
+        patience: float = 0,
+    ) -> None:
+        self._patience = patience
         self.agenda, self.errands = TimerQueue(), errands
         super().__init__(config, fate, lambda: self.agenda.now, QUIET_PERIOD_S)
         self.is_up = self.is_over = False
         self.down = 0.0
-        self.stop: Callable[[], None] = lambda: None
         self._asked: list[tuple[ServerConnection, IncomingRequest]] = []
         self._stirred = 0.0
         self._watches: dict[str, tuple[ServerConnection, WatchStream, str]] = {}
@@ -116,14 +123,6 @@ class OperatorSimulation(OperatorCluster):
         self._look_ahead()
 
     # -- The operator's requests ------------------------------------------------------------------
-
-    def connect(
-        self, loop: asyncio.AbstractEventLoop, protocol: asyncio.BaseProtocol
-    ) -> MemoryTransport:
-        """Open a connection for the operator. Raises ``ConnectionRefusedError`` if it is down."""
-        if not self.is_up:
-            raise ConnectionRefusedError("the operator has been killed")
-        return MemoryTransport(loop, protocol, self.ask)
 
     def ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
         """Queue a request to be handled after the network latency."""
@@ -212,7 +211,6 @@ class OperatorSimulation(OperatorCluster):
         for name, (talk, _, _) in tuple(self._watches.items()):
             talk.is_closed = True
             self._end(name, talk)
-        self.stop()
 
     # -- Users ------------------------------------------------------------------------------------
 
@@ -260,7 +258,7 @@ class OperatorSimulation(OperatorCluster):
     def _calm(self) -> None:
         self.end_faults()
         self._stir()
-        self._rest(self.agenda.now)
+        self.agenda.after(self._patience, lambda: self._rest(self.agenda.now))
 
     def _rest(self, since: float) -> None:
         now = self.agenda.now
@@ -274,7 +272,6 @@ class OperatorSimulation(OperatorCluster):
         self._sync()
         self.finish()
         self.is_over = True
-        self.stop()
 
 
 def _request_sort_key(each: tuple[ServerConnection, IncomingRequest]) -> tuple[str, str, bytes]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from heapq import heappop, heappush
+from math import inf
 
 
 class TimerQueue:
@@ -28,6 +29,11 @@ class TimerQueue:
         """Schedule ``work`` to run ``seconds`` from now."""
         self._count += 1
         heappush(self._due, (self.now + seconds, self._count, work))
+
+    @property
+    def next_due(self) -> float:
+        """The time of the next callback, or infinity."""
+        return self._due[0][0] if self._due else inf
 
     def go_on(self, until: float | None = None) -> bool:
         """Advance the clock to the next callback and run it, or to ``until`` if that is earlier.

@@ -1,0 +1,116 @@
+"""Starts and stops the fork server from which each life of a Python operator is forked."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import weakref
+from contextlib import suppress
+from importlib.util import find_spec
+from pathlib import Path
+from select import select
+from shutil import rmtree
+from typing import Any
+
+import wavetank
+from wavetank.model.worlds.served import BEGINS
+from wavetank.operators.program import OperatorProgram
+from wavetank.operators.sandbox.channel import Channel
+from wavetank.operators.sandbox.network import HOST, PORT
+from wavetank.serve.cluster import build_kubeconfig
+from wavetank.support.errors import BadInput
+
+UNRESPONSIVE_AFTER_S = 300
+"""Real seconds after which an operator that neither finishes computing nor waits is given up."""
+
+_BOOTSTRAP = (
+    "import sys; sys.path.insert(0, sys.argv[1]); "
+    "from wavetank.operators.sandbox.main import serve; del sys.path[0]; "
+    "serve(*map(int, sys.argv[2:]))"
+)
+_REMOVED_VARIABLES = ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "KUBERNETES_SERVICE_", "PYTEST_")
+
+
+class ForkServer:
+    """A running fork server for one operator. It stops when this object is closed or collected.
+
+    ``libraries`` are imported in the server before the next fork.
+    """
+
+    def __init__(self, program: OperatorProgram) -> None:
+        path = program.path
+        if path is not None and not path.is_file():
+            raise BadInput(f"{program.name}: no such file; expected a Python file or a module")
+        if find_spec("time_machine") is None:
+            raise BadInput(
+                "--operator needs time-machine, which is not installed: pip install time-machine"
+            )
+        if not hasattr(os, "fork"):
+            raise BadInput("--operator needs fork(), which this system lacks; use Linux or macOS")
+        self._name = program.name
+        self.libraries: list[str] = []
+        folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
+        kubeconfig, namespace = folder / "kubeconfig", folder / "namespace"
+        kubeconfig.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), "utf-8")
+        namespace.write_text("default", "utf-8")
+        inherited = {
+            k: v for k, v in os.environ.items() if not k.upper().startswith(_REMOVED_VARIABLES)
+        }
+        (their_reading, writing), (reading, their_writing) = os.pipe(), os.pipe()
+        theirs = their_reading, their_writing
+        process = subprocess.Popen(
+            [
+                sys.executable,
+                "-c",
+                _BOOTSTRAP,
+                str(Path(wavetank.__file__).parents[1]),
+                *map(str, theirs),
+            ],
+            env={
+                **inherited,
+                "KUBECONFIG": str(kubeconfig),
+                "PYTHONHASHSEED": "0",
+                "PYTHONUNBUFFERED": "1",
+            },
+            stdin=subprocess.DEVNULL,
+            stdout=2,  # standard output is for the report
+            pass_fds=theirs,
+            start_new_session=True,
+        )
+        for each in theirs:
+            os.close(each)
+        self.channel = Channel(reading, writing)
+        self.close = weakref.finalize(self, _stop, os.getpid(), process, self.channel, folder)
+        self.channel.send(program.name, path and str(path.resolve()), BEGINS, str(namespace))
+
+    def fork(self, now: float, seed: str) -> None:
+        """Start a life of the operator at the simulated time ``now``."""
+        libraries, self.libraries = self.libraries, []
+        self.channel.send(now, seed, libraries)
+
+    def receive(self) -> Any:
+        """Return the next message. Raises ``BadInput`` if none comes."""
+        if not select([self.channel.reading], [], [], UNRESPONSIVE_AFTER_S)[0]:
+            raise BadInput(
+                f"{self._name}: the operator has been blocked for {UNRESPONSIVE_AFTER_S} s in a "
+                "call that is not simulated, such as select() or a lock of a C extension"
+            )
+        try:
+            return self.channel.receive()
+        except EOFError:
+            raise BadInput(f"{self._name}: the operator's fork server ended unexpectedly") from None
+
+
+def _stop(owner: int, process: subprocess.Popen[bytes], channel: Channel, folder: Path) -> None:
+    if os.getpid() != owner:
+        return
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
+    os.close(channel.reading)
+    os.close(channel.writing)
+    rmtree(folder, ignore_errors=True)

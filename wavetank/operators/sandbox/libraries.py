@@ -1,0 +1,72 @@
+"""Tells the operator's code from its libraries, which the fork server imports once for all."""
+
+from __future__ import annotations
+
+import os
+import sys
+import warnings
+from collections.abc import Iterable
+from contextlib import suppress
+from importlib import import_module
+from types import FrameType
+from typing import Any
+
+_STANDARD_LIBRARY = os.__file__.removesuffix("os.py")
+
+own_packages: set[str] = set()
+"""The top-level packages of the operator, even if they are installed like libraries."""
+
+
+def is_library(module: dict[str, Any]) -> bool:
+    """Return whether the module with these globals is installed, and not the operator's own."""
+    file = str(module.get("__file__") or "")
+    is_installed = file.startswith(_STANDARD_LIBRARY) or f"-packages{os.sep}" in file
+    return is_installed and str(module.get("__name__")).partition(".")[0] not in own_packages
+
+
+def is_importing_library() -> bool:
+    """Return whether the innermost module body on the stack belongs to a library."""
+    frame: FrameType | None = sys._getframe()
+    while frame is not None and frame.f_code.co_name != "<module>":
+        frame = frame.f_back
+    return frame is not None and frame.f_back is not None and is_library(frame.f_globals)
+
+
+class LibraryTracker:
+    """Finds the libraries that this process imports.
+
+    It stops when the operator changes the environment, which a later import might read.
+    """
+
+    def __init__(self) -> None:
+        self._seen = set(sys.modules)
+        self._last: list[str] | None = None
+        sys.addaudithook(self._audit)
+
+    def _audit(self, event: str, _: tuple[Any, ...]) -> None:
+        if event == "os.putenv" and self._last is None and not is_importing_library():
+            self._last = self.new_libraries()
+
+    def new_libraries(self) -> list[str]:
+        """Return the libraries imported since the last call, in order."""
+        if self._last is not None:
+            names, self._last = self._last, []
+            return names
+        if len(sys.modules) == len(self._seen):
+            return []
+        modules = sys.modules.copy()
+        new = [name for name in modules if name not in self._seen]
+        self._seen = set(modules)
+        return [name for name in new if is_library(getattr(modules[name], "__dict__", {}))]
+
+
+def preload(names: Iterable[str]) -> None:
+    """Import libraries in the fork server. One that fails is left to the operator's process."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        filters = list(warnings.filters)
+        for name in names:
+            with suppress(BaseException):
+                import_module(name)
+        added = [each for each in warnings.filters if each not in filters]
+    warnings.filters[:0] = added  # type: ignore[index]
