@@ -22,7 +22,7 @@ UNSHARE_COMMAND = ("unshare", "--map-root-user", "--net", "--pid", "--mount-proc
 """The command prefix that runs a program in its own namespaces."""
 
 SANDBOX_SCRIPT = """
-ip link set lo up; ip address add 192.0.2.2/32 dev lo
+ip link set lo up
 for each in /run /var/lib /var/log /proc/sys; do mount -t tmpfs none $each; done
 for each in $(findmnt -ln -t cgroup,cgroup2 -o TARGET); do mount -o remount,bind,ro $each; done
 mount --bind /dev/null /dev/kmsg
@@ -60,7 +60,8 @@ class RealNode:
         self.name, self.folder = name, Path("/run", name)
         command = [*command, f"--hostname-override={name}", "--config=config.json"]
         command += [f"--root-dir={self.folder}/disk", f"--cert-dir={self.folder}"]
-        command += ["--node-ip=192.0.2.2", "--housekeeping-interval=1s"]
+        # The kubelet refuses to report a loopback address, so the node has none. It runs anyway.
+        command += ["--node-ip=127.0.0.1", "--housekeeping-interval=1s"]
         confined = ["unshare", "--mount", "sh", "-ec", _NODE_MOUNTS_SCRIPT, "sh", *command]
         self.kubelet = Process(
             f"the kubelet of {name}",
