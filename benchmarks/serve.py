@@ -25,7 +25,7 @@ COUNT = 400
 def request(method: str, path: str, data: object = None) -> bytes:
     """Return an HTTP request as bytes."""
     body = b"" if data is None else json.dumps(data).encode()
-    head = f"{method} {path} HTTP/1.1\r\nHost: x\r\nAccept: application/json\r\n"
+    head = f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nAccept: application/json\r\n"
     kind = "Content-Type: application/json\r\n" if body else ""
     return f"{head}{kind}Content-Length: {len(body)}\r\n\r\n".encode() + body
 

@@ -5,6 +5,7 @@ storage version; reading or writing another version requires the webhook. A work
 only ``apiVersion``. The CRD annotation ``webhook.wavetank/conversion`` sets its behaviour, as for
 other webhooks. A watch on another version is served by a separate, converting cache: it cannot
 start without the webhook, and it ends at the first event that cannot be converted.
+Real webhooks are in ``real_conversion``.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from wavetank.model.apiserver.admission.behaviour import Unanswered, behaviour_i
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.admission.hooks import address_of, why_unanswered
 from wavetank.model.apiserver.admission.lifecycle import definition_of
+from wavetank.model.apiserver.admission.recorded import Recorded
 from wavetank.model.apiserver.asks import Part, read
 from wavetank.model.apiserver.custom import stored_version
 from wavetank.model.apiserver.listing import Listed, listed
@@ -39,6 +41,19 @@ def unconverted(route: Route, method: str, admission: Admission) -> Part:
         return None
     stored = f"{row.group}/{stored_version(definition)}, Kind={row.kind}"
     return failure(500, f"conversion webhook for {stored} failed: {why}")
+
+
+def with_conversion(handler: Part, route: Route, admission: Admission) -> Part:
+    """Run a handler, with a real conversion webhook between it and the store if there is one."""
+    recorded = admission.others
+    if isinstance(recorded, Recorded) and route.row.cls is CustomResource:
+        # Imported on demand: only external clients have real webhooks.
+        from wavetank.model.apiserver.real_conversion import has_real_webhook, through_webhook
+
+        definition = yield from definition_of(route.row)
+        if definition is not None and has_real_webhook(definition):
+            handler = through_webhook(handler, definition, route.row, recorded)
+    return (yield from handler)
 
 
 def why_unconverted(

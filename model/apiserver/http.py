@@ -20,7 +20,7 @@ from wavetank.model.api.rows import Kind
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.applying import apply_object
 from wavetank.model.apiserver.asks import Ask, FromCache, Part
-from wavetank.model.apiserver.converting import unconverted
+from wavetank.model.apiserver.converting import unconverted, with_conversion
 from wavetank.model.apiserver.options import Refused, check_write_options, flag_in, query_of
 from wavetank.model.apiserver.patch import APPLY_PATCH, patch_types
 from wavetank.model.apiserver.pod_parts import PARTS
@@ -195,7 +195,7 @@ def _served(request: HttpRequest, now: Moment, release: Release, admission: Admi
         route, query, request.body, content_type, now, release, manager, admission, request.user
     )
     rejection: HttpResponse | None = yield from unconverted(route, request.method, admission)
-    return rejection or (yield from verb(call))
+    return rejection or (yield from with_conversion(verb(call), route, admission))
 
 
 def _verb(method: str, route: Route, release: Release) -> Verb | None:

@@ -13,6 +13,7 @@ from typing import Any
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.admission.recorded import Recorded
 from wavetank.model.apiserver.asks import FromCache, Part
 from wavetank.model.apiserver.converting import why_unconverted
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, find_route
@@ -209,5 +210,7 @@ def _as_seen(watch: Watch, change: Change) -> WatchEvent | None:
 
 def _event(watch: Watch, type: str, obj: Any, version: int) -> WatchEvent:
     route = watch.route
+    if isinstance(watch.admission.others, Recorded):  # the connection's owner converts it
+        return WatchEvent(type, object_json(obj, version, obj.api_version, watch.release))
     rendered = object_json(obj, version, route.api_version, watch.release, route.row.schema)
     return WatchEvent(type, rendered)

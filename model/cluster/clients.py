@@ -20,6 +20,7 @@ from attrs import field
 
 from wavetank.model.api.access import User
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.admission.recorded import Recorded, WebhookReply
 from wavetank.model.apiserver.asks import Part
 from wavetank.model.apiserver.atomic import Handled, to_the_end
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, is_watch, serve, unauthorized
@@ -36,6 +37,7 @@ from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.commit import moved_on
 from wavetank.model.cluster.handling import GONE
 from wavetank.model.cluster.processes import with_process
+from wavetank.model.cluster.webhook_trials import tried
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, begin, program
@@ -63,6 +65,11 @@ SLOW = "slow"
 UNSTREAMED = "unstreamed"
 """Fault name: a proxy drops ``sendInitialEvents``, so no bookmark ends the initial events."""
 
+_SHOWN_REPLIES = 4
+
+TRIAL = "trial"
+"""In place of a fault: the request has no effect, and only finds the next real webhook to call."""
+
 
 @frozen
 class Call(Action):
@@ -76,6 +83,7 @@ class Call(Action):
       "" for none.
     - ``server``: the API server that receives it; "" for the one that clients are connected to.
     - ``user``: the user that RBAC authorizes the request for, or None for an administrator.
+    - ``webhooks``: the responses of the real webhooks that it needs; None if they are simulated.
     """
 
     client: str
@@ -87,13 +95,15 @@ class Call(Action):
     fault: str = ""
     server: str = ""
     user: User | None = None
+    webhooks: tuple[WebhookReply, ...] | None = None
 
     def sentence(self) -> str:
         to = f" to {self.server}" if self.server else ""
         to += f" as {self.user.name}" if self.user else ""
         wrong = f" (injected fault: {self.fault})" if self.fault in FAULTS else ""
         late = " (response delayed)" if self.fault == SLOW else ""
-        return f"{self.client} sends {self.method} {self.path}{to}{wrong}{late}"
+        hooks = "".join(f"; {each.sentence()}" for each in (self.webhooks or ())[:_SHOWN_REPLIES])
+        return f"{self.client} sends {self.method} {self.path}{to}{wrong}{late}{hooks}"
 
     @property
     def request(self) -> HttpRequest:
@@ -251,6 +261,11 @@ def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
     request, cache = action.request, _cache(plane, action.server)
     if cache is None:
         return Transition(plane, (Responded(request, failure(503, GONE.message, GONE.reason)),))
+    if action.webhooks is not None:
+        admission = evolve(admission, others=Recorded(action.webhooks, action.fault == TRIAL))
+    if action.fault == TRIAL:
+        trial = begin(serve, request, plane.clock, release_of(plane), admission)
+        return Transition(plane, tried(plane.store, cache, Handled(trial, plane.mint)))
     if action.fault not in ("", "lost", SLOW, UNSTREAMED):
         return Transition(plane, (Responded(request, FAULTS[action.fault]),))
     if is_watch(request):
@@ -314,7 +329,7 @@ def _opened(plane: ControlPlane, action: Call, watch: Watch | HttpResponse) -> M
 
 
 def _why_not_call(plane: ControlPlane, action: Call) -> str | None:
-    if action.fault not in ("", SLOW, UNSTREAMED, *FAULTS):
+    if action.fault not in ("", SLOW, UNSTREAMED, TRIAL, *FAULTS):
         return f"unknown fault; choose from: {', '.join((*FAULTS, SLOW, UNSTREAMED))}"
     if action.server not in ("", *plane.servers):
         return f"unknown API server; choose from: {', '.join(plane.servers)}"
@@ -388,7 +403,7 @@ def client_rules(admission: Admission = ON_BY_DEFAULT) -> tuple[Rule[ControlPlan
         return ((),) * fields
 
     return (
-        Rule(Call, called, lambda plane: nobodys(9), _why_not_call),
+        Rule(Call, called, lambda plane: nobodys(10), _why_not_call),
         Rule(Deliver, _deliver, lambda plane: nobodys(2), _why_not_deliver, name="deliver_events"),
         Rule(Bookmark, _bookmark, lambda plane: nobodys(1), _why_not_bookmark),
         Rule(HangUp, _hang_up, lambda plane: nobodys(1), _why_not),

@@ -27,7 +27,7 @@ def asked(
     cluster: Cluster, method: str, path: str, body: bytes = b"", kind: str = "application/json"
 ) -> tuple[int, Any]:
     """Code and data of the answer to one request."""
-    head = f"{method} {path} HTTP/1.1\r\nHost: x\r\nContent-Type: {kind}\r\n"
+    head = f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {kind}\r\n"
     said = sent(cluster, f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
     top, _, content = said.partition(b"\r\n\r\n")
     return int(top.split()[1]), json.loads(content)
@@ -106,8 +106,8 @@ def test_protobuf_that_is_damaged_or_unknown_says_what_to_send_instead(cluster: 
         b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03" + b"\x00" * 50,  # somebody speaks TLS
         b"GET / HTTP/9\r\n\r\n",
         b"nonsense\r\n\r\n",
-        b"GET /" + b"a" * 200_000 + b" HTTP/1.1\r\nHost: x\r\n\r\n",
-        b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: -1\r\n\r\n",
+        b"GET /" + b"a" * 200_000 + b" HTTP/1.1\r\nHost: localhost\r\n\r\n",
+        b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: -1\r\n\r\n",
     ],
     ids=["tls", "version", "nonsense", "long", "length"],
 )
@@ -119,12 +119,12 @@ def test_what_is_no_http_gets_a_status_and_the_connection_ends(
 
 
 def test_a_request_that_breaks_off_ends_the_connection(cluster: Cluster) -> None:
-    sent(cluster, b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nab")
+    sent(cluster, b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nab")
     sent(cluster, b"GET / HT")
     assert asked(cluster, "GET", "/version")[0] == 200
 
 
 def test_a_watch_whose_client_has_left_is_over(cluster: Cluster) -> None:
-    sent(cluster, f"GET {PODS}?watch=1 HTTP/1.1\r\nHost: x\r\n\r\n".encode())
+    sent(cluster, f"GET {PODS}?watch=1 HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
     cluster.settle()
     assert cluster.watches == ()

@@ -1,9 +1,10 @@
-"""The protobuf field tables, against the published OpenAPI schema and a real binary's descriptors."""
+"""The protobuf field tables, against the OpenAPI schema and a real binary's descriptors."""
 
 import json
 import mmap
 import re
 import zlib
+from pathlib import Path
 
 import pytest
 
@@ -56,7 +57,7 @@ def test_every_published_field_has_a_number_under_its_json_name():
 def descriptors(path):
     """Yield the gzipped file descriptors that generated Go code embeds."""
     descriptor_pb2 = pytest.importorskip("google.protobuf.descriptor_pb2")
-    with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as content:
+    with Path(path).open("rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as content:
         for found in re.finditer(b"\x1f\x8b\x08\0\0\0\0\0\x02\xff", content):
             try:
                 data = zlib.decompressobj(31).decompress(

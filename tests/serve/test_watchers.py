@@ -26,7 +26,7 @@ class Watcher:
     def __init__(self, cluster: Cluster) -> None:
         host, _, port = cluster.url.removeprefix("http://").partition(":")
         self.connection = socket.create_connection((host, int(port)), timeout=30)
-        head = f"GET {NOTES}?watch=1 HTTP/1.1\r\nHost: x\r\nUser-Agent: watcher\r\n\r\n"
+        head = f"GET {NOTES}?watch=1 HTTP/1.1\r\nHost: localhost\r\nUser-Agent: watcher\r\n\r\n"
         self.connection.sendall(head.encode())
         assert self.connection.recv(15) == b"HTTP/1.1 200 OK"
 

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import argparse
 import os
+import shlex
 import signal
 import subprocess
 import sys
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
@@ -37,6 +38,8 @@ examples:
   wavetank serve k8s/ -- kubectl get pods    Load manifests, run one command, and report
   wavetank serve --time 1 -- python my_operator.py
   wavetank serve --faults all --seed 7 -- python my_operator.py
+  wavetank serve k8s/ --service-account system/manager -- ./manager
+  go test -exec 'wavetank serve --envtest --' ./...
 
 exit codes: the exit code of COMMAND if it is not 0, whatever the invariants say. Otherwise 0 no
 violation, 1 an invariant was violated, 2 bad input, 3 with --again, a client's requests differ from
@@ -65,7 +68,6 @@ def add_to(commands: Any) -> None:
     )
     add(
         "--time",
-        default="quiet",
         metavar="MODE",
         help="Advance simulated time whenever clients are idle (quiet), never (manual), or by this "
         "many seconds per real second (default: quiet)",
@@ -75,7 +77,6 @@ def add_to(commands: Any) -> None:
     )
     add(
         "--controllers",
-        default="*",
         metavar="NAME,...",
         help="Run these built-in controllers, in the syntax of kube-controller-manager: '*,-job' "
         "runs all but one. Also accepts scheduler and kubelet. none serves a bare API server "
@@ -92,6 +93,32 @@ def add_to(commands: Any) -> None:
         default="",
         metavar="NAME,...",
         help="Do not run these admission plugins, such as ServiceAccount",
+    )
+    add(
+        "--envtest",
+        action="store_true",
+        help="Stand in for envtest: set USE_EXISTING_CLUSTER=true for COMMAND, and default to "
+        "--controllers none --time 1",
+    )
+    add("--tls", action="store_true", help="Serve HTTPS, with tokens and in-cluster configuration")
+    add(
+        "--service-account",
+        metavar="NAMESPACE/NAME",
+        help="Run COMMAND as this service account, under RBAC; implies --tls",
+    )
+    add(
+        "--service-account-dir",
+        type=Path,
+        metavar="DIR",
+        help="Put the files token, ca.crt and namespace here while serving; implies --tls "
+        "(default: a temporary directory)",
+    )
+    add(
+        "--webhook-service",
+        action="append",
+        default=[],
+        metavar="NAMESPACE/NAME=PORT",
+        help="Call the webhooks behind this Service at a port of 127.0.0.1 (repeatable)",
     )
     add(
         "--faults",
@@ -128,6 +155,7 @@ def run(options: argparse.Namespace) -> int:
         from wavetank.serve.cluster import serving
         from wavetank.serve.faults import FaultOptions, parse_fault, validate_fault_names
         from wavetank.serve.recorded_session import divergences_by_client, read_session
+        from wavetank.serve.webhook_client import parse_service_port
     except ModuleNotFoundError as error:
         if error.name != "h11":
             raise
@@ -152,28 +180,43 @@ def run(options: argparse.Namespace) -> int:
                 "leave out manifests, --feature-gates, --faults and --fault"
             )
         faults = session.oddities
-    with serving(
-        *options.paths,
-        config=None if session is None else session.config,
-        world=session.world if session is not None else MODEL_NAMES[options.model],
-        time=options.time,
-        faults=FaultOptions(seed, faults, (*validate_fault_names(options.without), *without)),
-        port=options.port,
-        save=folder,
-        on_broken=tell,
-        controllers=options.controllers,
-        feature_gates=options.feature_gates,
-        disable_admission_plugins=options.disable_admission_plugins,
-        as_is=session is not None,
-    ) as cluster:
+    tls = options.tls or (options.service_account, options.service_account_dir) != (None, None)
+    time_mode, controllers = ("1", "none") if options.envtest else ("quiet", "*")
+    with (
+        serving(
+            *options.paths,
+            config=None if session is None else session.config,
+            world=session.world if session is not None else MODEL_NAMES[options.model],
+            time=time_mode if options.time is None else options.time,
+            faults=FaultOptions(seed, faults, (*validate_fault_names(options.without), *without)),
+            port=options.port,
+            save=folder,
+            on_broken=tell,
+            controllers=controllers if options.controllers is None else options.controllers,
+            tls=tls,
+            webhook_services=dict(map(parse_service_port, options.webhook_service)),
+            feature_gates=options.feature_gates,
+            disable_admission_plugins=options.disable_admission_plugins,
+            as_is=session is not None,
+        ) as cluster,
+        ExitStack() as files,
+    ):
+        environment = dict(cluster.environment)
+        if tls:
+            identity = cluster.in_cluster(options.service_account, options.service_account_dir)
+            environment = files.enter_context(identity)
+        if options.envtest:
+            environment["USE_EXISTING_CLUSTER"] = "true"
         code, is_interrupted = 0, False
         if options.after_dashes:
             code, is_interrupted = _run_client_command(
-                options.after_dashes, {**os.environ, **cluster.environment}
+                options.after_dashes, {**os.environ, **environment}
             )
         else:
             print_line(f"serving {cluster.url}; in another shell:")
-            print_result(f"  export KUBECONFIG={cluster.kubeconfig}")
+            for name, value in environment.items():
+                if name != "KUBECACHEDIR":
+                    print_result(f"  export {name}={shlex.quote(value)}")
             print_line("  kubectl get nodes")
             sys.stdout.flush()
             _wait_for_signal()

@@ -7,21 +7,21 @@ session are handed to the server's thread.
 from __future__ import annotations
 
 import asyncio
-import json
 import tempfile
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from pathlib import Path
+from ssl import SSLContext
 from time import time as now
-from typing import Any
 
 from attrs import evolve
 
 from wavetank.model.api.feature_gates import parse_gate_settings
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.complete import OPTIONAL_PLUGINS
+from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call, watches_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
@@ -29,12 +29,20 @@ from wavetank.model.worlds.served_cluster import SYSTEM_NAMESPACES, complete_clu
 from wavetank.model.worlds.served_cluster import with_namespaces as with_namespaces
 from wavetank.report.output_file import write_atomically
 from wavetank.serve.controller_selection import with_controllers
+from wavetank.serve.credentials import build_kubeconfig as build_kubeconfig
+from wavetank.serve.credentials import (
+    parse_service_account,
+    server_certificate,
+    service_account_files,
+    write_kubeconfig,
+)
 from wavetank.serve.fault_schedule import FaultSchedule
 from wavetank.serve.faults import FaultOptions
 from wavetank.serve.recorded_session import requests_of
 from wavetank.serve.server import HOST, SessionServer
 from wavetank.serve.session import SPARE_SERVER_LAGS, Session, SessionViolation
 from wavetank.serve.time_mode import TimeMode
+from wavetank.serve.tokens import MAX_SECONDS
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.trace_file import dump_trace, read_trace
 
@@ -88,44 +96,72 @@ def _without_admission_plugins(config: KubeConfig, names: str) -> KubeConfig:
     return evolve(config, disabled_admission_plugins=disabled) if disabled else config
 
 
-def build_kubeconfig(url: str) -> dict[str, Any]:
-    """Return a kubeconfig that points at ``url``."""
-    return {
-        "apiVersion": "v1",
-        "kind": "Config",
-        "clusters": [{"name": "wavetank", "cluster": {"server": url}}],
-        "users": [{"name": "wavetank", "user": {}}],
-        "contexts": [
-            {
-                "name": "wavetank",
-                "context": {"cluster": "wavetank", "user": "wavetank", "namespace": "default"},
-            }
-        ],
-        "current-context": "wavetank",
-    }
-
-
 class Cluster:
     """A handle to a served cluster.
 
     - ``url``: the API server's URL.
     - ``kubeconfig``: the path of a kubeconfig file for it.
     - ``environment``: environment variables that point kubectl and other clients at it.
+    - ``authority``, ``token``: with TLS, the CA certificate in PEM and the administrator's token.
     """
 
     def __init__(
-        self, door: SessionServer, loop: asyncio.AbstractEventLoop, url: str, folder: Path
+        self,
+        door: SessionServer,
+        loop: asyncio.AbstractEventLoop,
+        url: str,
+        folder: Path,
+        authority: str = "",
     ) -> None:
         self._door, self._loop = door, loop
         self.url = url
-        self.kubeconfig = folder / "kubeconfig"
-        self.kubeconfig.write_text(
-            json.dumps(build_kubeconfig(url), indent=2) + "\n", encoding="utf-8"
+        self.authority, self.token = authority, authority and door.tokens.for_administrator()
+        self.kubeconfig = write_kubeconfig(
+            folder / "kubeconfig", url, authority=authority, token=self.token
         )
         self.environment = {
             "KUBECONFIG": str(self.kubeconfig),
             "KUBECACHEDIR": str(folder / "cache"),
         }
+
+    def token_for(self, account: str) -> str:
+        """Return a token of the service account ``namespace/name``. Raises ``BadInput``."""
+        spec = FrozenMap({"expirationSeconds": MAX_SECONDS})
+        door, (namespace, name) = self._door, parse_service_account(account)
+        issued = door.tokens.request(door.session.plane, namespace, name, spec)
+        if isinstance(issued, HttpResponse):
+            raise BadInput(
+                f"there is no ServiceAccount {namespace}/{name}; add it to the manifests"
+            )
+        return str(issued["status"]["token"])
+
+    @contextmanager
+    def in_cluster(
+        self, account: str | None = None, folder: Path | None = None
+    ) -> Iterator[dict[str, str]]:
+        """Provide the environment of a pod that runs as a service account, or as the administrator.
+
+        The token, CA and namespace files are in ``folder``, by default a temporary one.
+        ``KUBECONFIG`` has the same identity, so that no client falls back to another cluster.
+        """
+        if not self.authority:
+            raise BadInput("service accounts and in-cluster configuration need TLS; add --tls")
+        access = {
+            "authority": self.authority,
+            "token": self.token if account is None else self.token_for(account),
+            "namespace": "default" if account is None else parse_service_account(account)[0],
+        }
+        with ExitStack() as stack:
+            own = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-")))
+            folder = folder or own / "serviceaccount"
+            stack.enter_context(service_account_files(folder, **access))
+            yield self.environment | {
+                "KUBECONFIG": str(write_kubeconfig(own / "kubeconfig", self.url, **access)),
+                "KUBERNETES_SERVICE_HOST": HOST,
+                "KUBERNETES_SERVICE_PORT": self.url.rpartition(":")[2],
+                "WAVETANK_ADMIN_KUBECONFIG": str(self.kubeconfig),
+                "WAVETANK_SERVICE_ACCOUNT_DIR": str(folder.absolute()),
+            }
 
     @property
     def broken(self) -> tuple[SessionViolation, ...]:
@@ -214,6 +250,8 @@ def serving(
     feature_gates: str = "",
     disable_admission_plugins: str = "",
     as_is: bool = False,
+    tls: bool = False,
+    webhook_services: Mapping[str, int] | None = None,
 ) -> Iterator[Cluster]:
     """Serve a cluster for the duration of a ``with`` block.
 
@@ -227,6 +265,8 @@ def serving(
     - ``feature_gates``: the gates that differ from their defaults, such as ``A=true,B=false``.
     - ``disable_admission_plugins``: the plugins that do not run, such as ``ServiceAccount``.
     - ``as_is``: serve ``config`` without adding the behaviour and objects of a real cluster.
+    - ``tls``: serve HTTPS, and require tokens.
+    - ``webhook_services``: the port on 127.0.0.1 for each webhook Service, by ``namespace/name``.
 
     Raises ``BadInput`` for invalid arguments.
     """
@@ -250,20 +290,23 @@ def serving(
     )
     if pace.works:
         session.settle()
+    context, authority = server_certificate() if tls else (None, "")
     loop = asyncio.new_event_loop()
     thread = threading.Thread(target=loop.run_forever, name="wavetank serve", daemon=True)
     thread.start()
     try:
         with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
             door = asyncio.run_coroutine_threadsafe(
-                _create_server(session, pace, fate), loop
+                _create_server(session, pace, fate, context, webhook_services), loop
             ).result()
             try:
                 number = asyncio.run_coroutine_threadsafe(door.start(port), loop).result()
             except OSError as error:
                 raise BadInput(f"cannot listen on port {port}: {error.strerror}") from None
             try:
-                yield Cluster(door, loop, f"http://{HOST}:{number}", Path(folder))
+                yield Cluster(
+                    door, loop, f"{door.scheme}://{HOST}:{number}", Path(folder), authority
+                )
             finally:
                 asyncio.run_coroutine_threadsafe(door.stop(), loop).result()
     finally:
@@ -282,6 +325,10 @@ def _session_class(world: str) -> type[Session]:
 
 
 async def _create_server(
-    session: Session, pace: TimeMode, fate: FaultSchedule | None
+    session: Session,
+    pace: TimeMode,
+    fate: FaultSchedule | None,
+    tls: SSLContext | None,
+    webhook_services: Mapping[str, int] | None,
 ) -> SessionServer:
-    return SessionServer(session, pace, fate)
+    return SessionServer(session, pace, fate, tls=tls, webhook_services=webhook_services)

@@ -8,7 +8,7 @@ and the connection is closed.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from time import monotonic
 from typing import Protocol
 
@@ -28,6 +28,8 @@ IDLE_TIMEOUT_S = 300.0
 LINGER_S = 1.0
 """Seconds that a rejected client has to stop sending."""
 
+Answer = ServerResponse | WatchStream
+
 
 class ConnectionHandler(Protocol):
     """The callbacks through which a connection reaches the server."""
@@ -35,8 +37,8 @@ class ConnectionHandler(Protocol):
     def joined(self, connection: Connection) -> ServerResponse | None:
         """Register a new connection. Return an error response if there are too many."""
 
-    def answer(self, request: IncomingRequest) -> ServerResponse | WatchStream:
-        """Handle a request and return a response or a watch stream."""
+    def answer(self, request: IncomingRequest) -> Answer | Callable[[], Awaitable[Answer]]:
+        """Handle a request. Return its answer, or a function that waits for a webhook first."""
 
     def follow_up(self, request: IncomingRequest) -> None:
         """Run the work that follows from a request, after the response."""
@@ -64,6 +66,7 @@ class Connection(asyncio.Protocol):
         self._server, self._requests = server, RequestParser()
         self._transport: asyncio.Transport
         self._since = monotonic()
+        self._pending: asyncio.Task[None] | None = None
         self._is_refused = self._has_ended = self._waits = False
 
     # -- Called by the event loop -----------------------------------------------------------------
@@ -92,7 +95,7 @@ class Connection(asyncio.Protocol):
             return False
         self._requests.receive(b"")
         self._go_on()
-        return True
+        return self._transport.can_write_eof()  # TLS has no half-close
 
     def pause_writing(self) -> None:
         """Apply backpressure: the client is not reading."""
@@ -111,8 +114,10 @@ class Connection(asyncio.Protocol):
             self._server.reads_again()
 
     def connection_lost(self, error: Exception | None) -> None:
-        """Unregister from the server."""
+        """Unregister from the server, and abandon a request that waits for a webhook."""
         self._is_refused = True
+        if self._pending is not None:
+            self._pending.cancel()
         self._server.left(self)
 
     # -- Requests ---------------------------------------------------------------------------------
@@ -134,7 +139,20 @@ class Connection(asyncio.Protocol):
             self._transport.write(word)
 
     def _answer(self, request: IncomingRequest) -> None:
-        answer, keeps = self._server.answer(request), self._requests.keeps
+        answer = self._server.answer(request)
+        if callable(answer):
+            self._waits = True
+            self._pending = asyncio.get_running_loop().create_task(self._await(request, answer))
+        else:
+            self._respond(request, answer)
+
+    async def _await(
+        self, request: IncomingRequest, answer: Callable[[], Awaitable[Answer]]
+    ) -> None:
+        self._respond(request, await answer())
+
+    def _respond(self, request: IncomingRequest, answer: Answer) -> None:
+        keeps = self._requests.keeps
         if isinstance(answer, WatchStream):
             self.stream = answer
             self._transport.write(encode_stream_head(is_chunked=self._requests.is_chunked))
@@ -168,7 +186,7 @@ class Connection(asyncio.Protocol):
         self._is_refused, self._since = True, monotonic()
         if self._has_ended:
             self._transport.close()
-        else:
+        elif self._transport.can_write_eof():
             self._transport.write_eof()
 
     # -- Watches ----------------------------------------------------------------------------------
@@ -184,8 +202,11 @@ class Connection(asyncio.Protocol):
             self._transport.close()
 
     def close(self) -> None:
-        """Close the connection at server shutdown."""
-        self._transport.close()
+        """Close the connection at server shutdown, without waiting for a TLS goodbye."""
+        if self._transport.can_write_eof():
+            self._transport.close()
+        else:
+            self._transport.abort()
 
     # -- Time -------------------------------------------------------------------------------------
 
@@ -196,6 +217,8 @@ class Connection(asyncio.Protocol):
             self._end_after(LINGER_S, elapsed, self._transport.abort)
         elif self.is_held:
             self._end_after(IDLE_TIMEOUT_S, elapsed, self._transport.abort)
+        elif self._waits:
+            return
         elif self.stream is None and self._requests.is_begun:
             slow = error_response(408, "timed out while reading the request", "Timeout")
             self._end_after(READ_TIMEOUT_S, elapsed, lambda: self.refuse(slow))

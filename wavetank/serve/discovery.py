@@ -39,6 +39,7 @@ _SUBRESOURCES: Mapping[str, tuple[str, str, str, tuple[str, ...]]] = {
     "binding": ("", "v1", "Binding", ("create",)),
     "eviction": ("policy", "v1", "Eviction", ("create",)),
     "finalize": ("", "v1", "Namespace", ("update",)),
+    "token": ("authentication.k8s.io", "v1", "TokenRequest", ("create",)),
 }
 """Group, version, kind and verbs of each subresource. ``status`` uses its parent's kind."""
 
@@ -69,6 +70,7 @@ REVIEW_RESOURCES = (
     ReviewResource(_AUTHORIZATION, "v1", "subjectaccessreviews", "SubjectAccessReview"),
     ReviewResource(_AUTHORIZATION, "v1", "selfsubjectrulesreviews", "SelfSubjectRulesReview"),
     ReviewResource(_AUTHENTICATION, "v1", "selfsubjectreviews", "SelfSubjectReview"),
+    ReviewResource(_AUTHENTICATION, "v1", "tokenreviews", "TokenReview"),
 )
 
 
@@ -102,7 +104,8 @@ def _short_names(row: Kind) -> dict[str, list[str]]:
 
 def _subresources_of(row: Kind) -> Iterator[tuple[str, str, str, str, tuple[str, ...]]]:
     """Yield the name, group, version, kind and verbs of each subresource."""
-    for name in row.subresources:
+    is_account = (row.group, row.kind) == ("", "ServiceAccount")  # tokens are issued in ``tokens``
+    for name in (*row.subresources, *("token",) * is_account):
         own = (row.group, row.version, row.kind, ("get", "patch", "update"))
         yield (name, *_SUBRESOURCES.get(name, own))
 

@@ -39,6 +39,7 @@ from wavetank.serve.negotiation import DISCOVERY, JSON, ResponseFormat, negotiat
 from wavetank.serve.protobuf import ProtobufDecodeError, decode_protobuf
 from wavetank.serve.session import Session
 from wavetank.serve.tables import to_partial_metadata, to_table
+from wavetank.serve.tokens import TokenIssuer
 from wavetank.support.errors import BadInput
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
@@ -49,7 +50,7 @@ UNSUPPORTED_SUBRESOURCES = {
     "attach": "simulated containers cannot run commands",
     "portforward": "simulated containers do not support port forwarding",
     "proxy": "the simulated API server does not proxy requests",
-    "token": "the simulated API server issues no tokens; use impersonation instead",
+    "token": "only wavetank serve issues tokens; use impersonation instead",
 }
 
 
@@ -139,8 +140,13 @@ def _encode_cached(body: Same[Json]) -> bytes:
     return _dump_json(thaw(body.it))
 
 
-def handle_request(session: Session, request: IncomingRequest) -> ServerResponse | WatchStream:
-    """Handle one request and return a response or a watch stream."""
+def handle_request(
+    session: Session, request: IncomingRequest, tokens: TokenIssuer | None = None
+) -> ServerResponse | WatchStream:
+    """Handle one request and return a response or a watch stream.
+
+    ``tokens`` answers TokenRequests and TokenReviews; without it they are not implemented.
+    """
     path, _, query = request.target.partition("?")
     if not request.target.isascii() or not request.target.isprintable():
         return error_response(400, "the request URL contains non-ASCII or control characters")
@@ -174,16 +180,19 @@ def handle_request(session: Session, request: IncomingRequest) -> ServerResponse
             query = f"fieldSelector=metadata.name%3D{name}&{query}"
         request = evolve(request, target=f"{path}?watch=true&{query}")
     subresource = _core_subresource(parts)
+    if tokens is not None and (account := _TOKEN_PATH.fullmatch(path)):
+        return _serve_token(session, request, tokens, unquote(account[1]), unquote(account[2]))
     if subresource in UNSUPPORTED_SUBRESOURCES:
         return error_response(
             501, f"{subresource}: {UNSUPPORTED_SUBRESOURCES[subresource]}", "NotImplemented"
         )
     for review in discovery.REVIEW_RESOURCES:
         if parts[1:] == [*review.api_version.split("/"), review.plural]:
-            return _serve_review(session, review, request)
+            return _serve_review(session, review, request, tokens)
     return _serve_resource(session, request, query, form)
 
 
+_TOKEN_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/serviceaccounts/([^/]+)/token")
 _LEGACY_WATCH_PATH = re.compile(r"(/api/[^/]+/|/apis/[^/]+/[^/]+/)watch/")
 """The legacy ``/watch/`` path prefix, which predates the ``watch`` query parameter."""
 
@@ -273,10 +282,8 @@ def _find_document(
             return None
 
 
-def _serve_review(
-    session: Session, review: discovery.ReviewResource, request: IncomingRequest
-) -> ServerResponse:
-    """Respond to an access or identity review by echoing it with a status."""
+def _posted(request: IncomingRequest, kind: str) -> dict[str, Any] | ServerResponse:
+    """Return the ``metadata`` and ``spec`` of an object that is posted but never stored."""
     if request.method != "POST":
         return error_response(
             405, "the server does not allow this method on the requested resource"
@@ -289,11 +296,42 @@ def _serve_review(
     except (ValueError, RecursionError):
         data = None
     if not isinstance(data, dict):
-        return error_response(400, f"expected a {review.kind} as JSON")
-    head = {"kind": review.kind, "apiVersion": review.api_version}
-    echoed = {"metadata": data.get("metadata") or {}, "spec": data.get("spec") or {}}
-    spec = freeze(echoed["spec"] if isinstance(echoed["spec"], dict) else {})
-    status = review_status(review.kind, spec, policy_of(session.plane), request.user)
+        return error_response(400, f"expected a {kind} as JSON")
+    spec = data.get("spec")
+    return {"metadata": data.get("metadata") or {}, "spec": spec if isinstance(spec, dict) else {}}
+
+
+def _serve_token(
+    session: Session, request: IncomingRequest, tokens: TokenIssuer, namespace: str, name: str
+) -> ServerResponse:
+    """Respond to a TokenRequest for a service account."""
+    sent = _posted(request, "TokenRequest")
+    if isinstance(sent, ServerResponse):
+        return sent
+    issued = tokens.request(session.plane, namespace, name, freeze(sent["spec"]))
+    if isinstance(issued, HttpResponse):
+        return _from_model_response(issued)
+    head = {"kind": "TokenRequest", "apiVersion": "authentication.k8s.io/v1"}
+    return _json_response(201, head | {"metadata": {"name": name, "namespace": namespace}} | issued)
+
+
+def _serve_review(
+    session: Session,
+    review: discovery.ReviewResource,
+    request: IncomingRequest,
+    tokens: TokenIssuer | None,
+) -> ServerResponse:
+    """Respond to an access or identity review by echoing it with a status."""
+    echoed = _posted(request, review.kind)
+    if isinstance(echoed, ServerResponse):
+        return echoed
+    head, spec = {"kind": review.kind, "apiVersion": review.api_version}, freeze(echoed["spec"])
+    if review.kind != "TokenReview":
+        status = review_status(review.kind, spec, policy_of(session.plane), request.user)
+    elif tokens is not None:
+        status = tokens.review(session.plane, spec)
+    else:
+        return error_response(501, UNSUPPORTED_SUBRESOURCES["token"], "NotImplemented")
     if isinstance(status, HttpResponse):
         return _from_model_response(status)
     return _json_response(201, head | echoed | {"status": status})

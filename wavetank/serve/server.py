@@ -1,22 +1,28 @@
 """HTTP server: accepts connections on 127.0.0.1 for a session and advances its clock.
 
 Requests are handled one at a time, to completion. After each, the controllers run and every open
-watch receives its pending events, in the order in which the watches were opened.
+watch receives its pending events, in the order in which the watches were opened. A request
+that needs a webhook waits without effect, while others are served.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
+from ssl import SSLContext
 from time import monotonic
 
 from attrs import evolve
 
+from wavetank.model.apiserver.admission.recorded import Callout, WebhookReply
+from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.watching import WatchEvent
-from wavetank.serve.connections import Connection
+from wavetank.model.cluster.clients import Call
+from wavetank.serve.connections import Answer, Connection
 from wavetank.serve.fault_schedule import FaultSchedule
 from wavetank.serve.faults import FaultInjector
+from wavetank.serve.foreign_requests import why_foreign
 from wavetank.serve.handler import (
     IncomingRequest,
     ServerResponse,
@@ -35,6 +41,14 @@ from wavetank.serve.time_mode import (
     WAITING_IDLE_LIMIT_S,
     TimeMode,
 )
+from wavetank.serve.tokens import TokenIssuer
+from wavetank.serve.webhook_calls import (
+    EventConverter,
+    WebhookCaller,
+    WebhookPending,
+    is_repeating,
+    warning_headers,
+)
 
 HOST = "127.0.0.1"
 MAX_CONNECTIONS = 512
@@ -47,22 +61,43 @@ class _OpenWatch:
 
     - ``first``: whether no event has been sent yet.
     - ``marked``: the simulated time at which the last event or bookmark was sent.
+    - ``converter``: converts its events with a webhook, or None. ``converting``: that is under way.
     """
 
     def __init__(self, connection: Connection, stream: WatchStream) -> None:
         self.connection, self.stream = connection, stream
         self.first = True
         self.marked = 0
+        self.converter: EventConverter | None = None
+        self.converting = False
 
 
 class SessionServer:
-    """The HTTP server for a session. The session uses simulated seconds, the server real ones."""
+    """The HTTP server for a session. The session uses simulated seconds, the server real ones.
 
-    def __init__(self, session: Session, pace: TimeMode, fate: FaultSchedule | None = None) -> None:
+    With a ``tls`` context it serves HTTPS and requires tokens. ``webhook_services`` has the
+    loopback port of each webhook Service.
+    """
+
+    def __init__(
+        self,
+        session: Session,
+        pace: TimeMode,
+        fate: FaultSchedule | None = None,
+        *,
+        tls: SSLContext | None = None,
+        webhook_services: Mapping[str, int] | None = None,
+    ) -> None:
+        self.scheme, self._tls = "http" if tls is None else "https", tls
+        self.tokens = TokenIssuer(is_required=tls is not None)
+        self._webhooks = WebhookCaller(session, webhook_services or {})
+        self._calling = 0
+        self._conversions: set[asyncio.Task[None]] = set()
         self.session, self.pace = session, pace
         self.faults = FaultInjector(session, fate) if fate is not None else None
         if self.faults is not None:
-            session.alter, session.struck = self.faults.alter, self.faults.fate.struck
+            session.struck = self.faults.fate.struck
+        session.alter = self._alter
         self._open: dict[str, _OpenWatch] = {}
         self._connections: set[Connection] = set()
         self._tasks: list[asyncio.Task[None]] = []
@@ -76,7 +111,9 @@ class SessionServer:
     async def start(self, port: int = 0) -> int:
         """Start listening and return the port. Raises ``OSError`` if the port is in use."""
         loop = asyncio.get_running_loop()
-        self._server = await loop.create_server(partial(Connection, self), HOST, port)
+        self._server = await loop.create_server(
+            partial(Connection, self), HOST, port, ssl=self._tls
+        )
         self._tasks = [loop.create_task(self._keep_time()), loop.create_task(self._look_round())]
         number: int = self._server.sockets[0].getsockname()[1]
         return number
@@ -85,6 +122,7 @@ class SessionServer:
         """Close the listener and all connections, and cancel the background tasks."""
         if self._server is not None:
             self._server.close()
+        self._tasks += self._conversions
         for task in self._tasks:
             task.cancel()
         if self._jobs_held is not None:
@@ -92,6 +130,8 @@ class SessionServer:
         for connection in tuple(self._connections):
             connection.close()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+        while self._calling:  # closing its connection has cancelled the call
+            await asyncio.sleep(0.001)
 
     # -- Time -------------------------------------------------------------------------------------
 
@@ -133,8 +173,8 @@ class SessionServer:
             await self._at_rate()
         while self.pace.is_quiet:
             await self._asked.wait()
-            while (remaining := self._last + QUIET_S - monotonic()) > 0:
-                await asyncio.sleep(remaining)
+            while (remaining := self._last + QUIET_S - monotonic()) > 0 or self._calling:
+                await asyncio.sleep(QUIET_S if self._calling else remaining)
             waits = self.session.waits or (self.faults is not None and self.faults.waits)
             idle_limit = WAITING_IDLE_LIMIT_S if waits else IDLE_LIMIT_S
             if self._is_awaited:  # a client is polling for a change
@@ -161,6 +201,7 @@ class SessionServer:
     def watches(self, connection: Connection, stream: WatchStream) -> None:
         """Keep a watch open until the client disconnects, it times out or the model ends it."""
         each = self._open[stream.watch] = _OpenWatch(connection, stream)
+        each.converter = self._webhooks.converter_of(stream.watch)
         if stream.seconds:
             asyncio.get_running_loop().call_later(stream.seconds, self._time_is_up, each)
         self._deliver()
@@ -172,7 +213,7 @@ class SessionServer:
     def _deliver(self) -> None:
         """Send pending events to every open watch, skipping clients that are not reading."""
         for name, watch in tuple(self._open.items()):
-            if watch.connection.is_held:
+            if watch.connection.is_held or watch.converting:
                 continue
             fault_type = self._how_told(watch)
             if fault_type is None:
@@ -180,10 +221,30 @@ class SessionServer:
             events = self.session.deliver(name, twice=fault_type == "doubled")
             if not events and self.session.now >= watch.marked + BOOKMARK_INTERVAL_S:
                 events = self.session.bookmark(name)
+            ends = fault_type == "dropped" or self.session.is_over(name)
+            if events and watch.converter is not None:
+                watch.converting = True
+                task = asyncio.create_task(self._tell_converted(watch, events, ends))
+                self._conversions.add(task)
+                task.add_done_callback(self._conversions.discard)
+                continue
             if events:
                 self._tell(watch, events)
-            if fault_type == "dropped" or self.session.is_over(name):
+            if ends:
                 self._end(watch)
+
+    async def _tell_converted(
+        self, each: _OpenWatch, events: Sequence[WatchEvent], ends: bool
+    ) -> None:
+        """Send events once the conversion webhook has responded. Later ones wait until then."""
+        assert each.converter is not None
+        converted = await each.converter.convert(events)
+        each.converting = False
+        if self._open.get(each.stream.watch) is each:
+            self._tell(each, converted)
+            if ends or converted[-1].type == "ERROR":
+                self._end(each)
+            self._deliver()
 
     def _how_told(self, each: _OpenWatch) -> str | None:
         """Return the fault for a watch's pending events: "" for none, None if they are delayed."""
@@ -192,14 +253,14 @@ class SessionServer:
             return ""
         return self.faults.of_events(name)
 
-    def _tell(self, each: _OpenWatch, events: tuple[WatchEvent, ...]) -> None:
+    def _tell(self, each: _OpenWatch, events: Sequence[WatchEvent]) -> None:
         each.connection.tell(encode_watch_events(self.session, each.stream, events, each.first))
         each.first, each.marked = False, self.session.now
 
     def _time_is_up(self, each: _OpenWatch) -> None:
         """End a watch that has timed out, with a final bookmark if the client accepts them."""
         if self._open.get(each.stream.watch) is each:
-            last = self.session.bookmark(each.stream.watch)
+            last = () if each.converting else self.session.bookmark(each.stream.watch)
             if last:
                 self._tell(each, last)
             self._end(each)
@@ -241,10 +302,53 @@ class SessionServer:
             for connection in tuple(self._connections):
                 connection.look(now)
 
-    def answer(self, request: IncomingRequest) -> ServerResponse | WatchStream:
-        """Handle a request. An exception in the model becomes a 500 response."""
+    # -- Requests ---------------------------------------------------------------------------------
+
+    def answer(self, request: IncomingRequest) -> Answer | Callable[[], Awaitable[Answer]]:
+        """Authenticate and handle a request, or return a function that calls its webhooks first."""
+        if why := why_foreign(request.headers, self.scheme):
+            return error_response(403, why, "Forbidden")
+        if self.tokens.is_required or "authorization" in request.headers:
+            user = self.tokens.user_of(self.session.plane, request.headers.get("authorization", ""))
+            if isinstance(user, HttpResponse):
+                return error_response(user.code, "Unauthorized", "Unauthorized")
+            request = evolve(request, user=user)
+        answer = self._handle(request, ())
+        if isinstance(answer, Callout):
+            return partial(self._after_webhooks, request, answer)
+        return answer
+
+    async def _after_webhooks(self, request: IncomingRequest, first: Callout) -> Answer:
+        """Call one webhook after the other, until the request can be handled."""
+        replies: tuple[WebhookReply, ...] = ()
+        answer: Answer | Callout = first
+        self._calling += 1
         try:
-            answer = handle_request(self.session, request)
+            while isinstance(answer, Callout):
+                if is_repeating(answer, replies):
+                    why = "the object has been modified during every call to its webhooks"
+                    return error_response(409, why, "Conflict")
+                replies += tuple(await self._webhooks.make(answer))
+                answer = self._handle(request, replies)
+        finally:
+            self._calling -= 1
+        assert isinstance(answer, ServerResponse)
+        return evolve(answer, headers=(*answer.headers, *warning_headers(replies)))
+
+    def _alter(self, call: Call) -> Call:
+        """Return a request with the responses of its webhooks, and with any injected fault."""
+        call = self._webhooks.attach(call)
+        return call if self.faults is None else self.faults.alter(call)
+
+    def _handle(
+        self, request: IncomingRequest, replies: tuple[WebhookReply, ...]
+    ) -> Answer | Callout:
+        """Handle a request, unless a webhook has yet to be called. An exception becomes a 500."""
+        self._webhooks.replies = replies
+        try:
+            answer = handle_request(self.session, request, self.tokens)
+        except WebhookPending as pending:
+            return pending.callout
         except Exception as error:
             message = f"internal error in the simulated API server: {type(error).__name__}: {error}"
             return error_response(500, message[:500], "InternalError")

@@ -18,10 +18,12 @@ import attrs
 
 from wavetank.model.api.config import Secret
 from wavetank.model.api.json_text import json_object
+from wavetank.model.apiserver.admission.recorded import WebhookReply
 from wavetank.model.apiserver.last_applied import ANNOTATION as LAST_APPLIED
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.support.secret_annotations import REDACTED, is_public_annotation
+from wavetank.traces.tokens import TOKEN_PREFIX, without_tokens
 from wavetank.traces.trace import Trace
 
 _PUBLIC_FIELDS = ("apiVersion", "kind", "type", "immutable")
@@ -76,8 +78,43 @@ class Redactor:
         )
 
     def call(self, call: Call) -> Call:
+        """Redact the Secrets and tokens in a request, and in the responses of its webhooks."""
+        is_of_secrets = bool(_SECRETS_PATH.match(unquote(call.request.path)))
+        call = self._body(call, is_of_secrets and call.method != "DELETE")
+        if TOKEN_PREFIX in call.body or TOKEN_PREFIX in call.path:
+            call = attrs.evolve(
+                call, body=without_tokens(call.body), path=without_tokens(call.path)
+            )
+        if not call.webhooks:
+            return call
+        replies = tuple(self._reply(each, is_of_secrets) for each in call.webhooks)
+        return attrs.evolve(call, webhooks=replies)
+
+    def _reply(self, reply: WebhookReply, is_of_secrets: bool) -> WebhookReply:
+        body = reply.body
+        if body and (is_of_secrets or "Secret" in body):
+            data = json.loads(body)
+            is_patch = is_of_secrets and isinstance(data, list)
+            body = json.dumps(
+                [*map(self._patch_operation, data)] if is_patch else self._embedded(data)
+            )
+        denial = reply.denial and json.dumps(self._messages(json.loads(reply.denial)))
+        warnings = tuple(map(self._messages, reply.warnings))
+        failure = self._messages(reply.failure)
+        return attrs.evolve(
+            reply, body=without_tokens(body), denial=denial, warnings=warnings, failure=failure
+        )
+
+    def _messages(self, data: Any) -> Any:
+        """Redact each string of JSON data as free text."""
+        if isinstance(data, dict):
+            return {key: self._messages(value) for key, value in data.items()}
+        if isinstance(data, list):
+            return [self._messages(each) for each in data]
+        return self.free_text(data) if isinstance(data, str) and data else data
+
+    def _body(self, call: Call, is_secret: bool) -> Call:
         """Redact a write of a Secret, or any request whose body contains one."""
-        is_secret = call.method != "DELETE" and _SECRETS_PATH.match(unquote(call.request.path))
         if not call.body or not (is_secret or "Secret" in call.body):
             return call
         try:
@@ -100,7 +137,7 @@ class Redactor:
             if len(value) >= _SHORT_VALUE:
                 text = text.replace(value.decode(errors="replace"), placeholder)
                 text = text.replace(b64encode(value).decode(), _encode(placeholder))
-        return text
+        return without_tokens(text)
 
     def _embedded(self, data: Any) -> Any:
         if isinstance(data, list):

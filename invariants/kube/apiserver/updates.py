@@ -50,7 +50,7 @@ def the_generation_counts_changes_of_the_spec(
     """
     for event, was, now in updated_objects(observed):
         old, new = was.metadata.generation, now.metadata.generation
-        if not old or isinstance(event.request, Bind):
+        if not old or _is_binding(event.request):
             continue
         marked = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
         has_changed = _spec_of(was) != _spec_of(now)
@@ -78,6 +78,11 @@ def _lacks_status_subresource(plane: ControlPlane, obj: CustomResource) -> list[
         if f"{each.spec.names.kind}.{each.spec.group}" == obj.kind
         for version in each.spec.versions
     ]
+
+
+def _is_binding(request: object) -> bool:
+    path = getattr(request, "path", "") if getattr(request, "method", "") == "POST" else ""
+    return isinstance(request, Bind) or path.endswith(("/binding", "/bindings"))
 
 
 def _spec_of(obj: Any) -> Any:

@@ -2,9 +2,9 @@
 
 Models ``apiserver/pkg/admission/plugin/webhook`` (generic, mutating, validating, predicates). A
 webhook configuration determines which webhooks are called and their failure policy. The behaviour
-of a webhook is a value (see ``behaviour``). No simulated time passes during a call: a response
-slower than ``timeoutSeconds`` counts as a timeout. Not modelled: match conditions, and patches to
-bindings and evictions.
+of a webhook is a value (see ``behaviour``), or else it is real (see ``real_hooks``). No simulated
+time passes during a call: a response slower than ``timeoutSeconds`` counts as a timeout. Not
+modelled: match conditions of simulated webhooks, and patches to bindings and evictions.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from typing import Any
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import Undecodable, decode
+from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored, decode_object, encode_object
 from wavetank.model.api.selectors import LabelSelector, matches
@@ -32,6 +33,8 @@ from wavetank.model.apiserver.admission.behaviour import (
     Verdict,
     behaviour_in,
 )
+from wavetank.model.apiserver.admission.lifecycle import definition_of
+from wavetank.model.apiserver.admission.recorded import MUTATE, REINVOKE, VALIDATE, Recorded
 from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
 from wavetank.model.apiserver.custom import struct_of_row
 from wavetank.model.apiserver.json_patch import json_patch
@@ -45,10 +48,12 @@ from wavetank.model.values import frozen
 _CONFIGURATIONS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
 _BEHAVES = "(behaves)"
 """Internal key of a webhook entry that holds the behaviour from its configuration's annotations."""
+OWNER = "(owner)"
+"""Internal key of a webhook entry that holds the name of its configuration."""
 _UNRESOLVED = "(unresolved)"
 """Internal key of a webhook entry that holds why its Service reference has no address."""
 
-_POSTED = {"binding": ("", "Binding"), "eviction": ("policy", "Eviction")}
+POSTED = {"binding": ("", "Binding"), "eviction": ("policy", "Eviction")}
 """The group and kind of the object that is posted to each of these pod subresources."""
 
 
@@ -83,14 +88,20 @@ def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) 
             continue
         if not (yield from is_for(hook, about, terms)):
             continue
-        verdict = _asked((yield from _as_it_runs(hook, about)), about, terms)
-        if isinstance(verdict, Response):
-            return verdict
-        if verdict.patch and about.subresource not in _POSTED:
-            changed = _patched(hook, about, verdict)
+        if _is_real(hook, terms):
+            changed = yield from _called(hook, about, terms, REINVOKE if before else MUTATE)
             if isinstance(changed, Response):
                 return changed
             done = done.then(changed)
+        else:
+            verdict = _asked((yield from _as_it_runs(hook, about)), about, terms)
+            if isinstance(verdict, Response):
+                return verdict
+            if verdict.patch and about.subresource not in POSTED:
+                changed = _patched(hook, about, verdict)
+                if isinstance(changed, Response):
+                    return changed
+                done = done.then(changed)
         if text_of(hook, "reinvocationPolicy") == "IfNeeded":
             done = evolve(done, asked=done.asked | {index})
     return done
@@ -98,12 +109,36 @@ def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) 
 
 def refused_by_hooks(about: About, terms: Terms) -> Part:
     """Call the validating webhooks; return the first rejection, or None if all allow."""
+    rejection = None
     for hook in (yield from _hooks(ValidatingWebhookConfiguration.kind, about)):
-        if (yield from is_for(hook, about, terms)):
+        if not (yield from is_for(hook, about, terms)):
+            continue
+        if _is_real(hook, terms):  # each of these is called, whatever the others respond
+            result = yield from _called(hook, about, terms, VALIDATE)
+            if rejection is None and isinstance(result, Response):
+                rejection = result
+        else:
             verdict = _asked((yield from _as_it_runs(hook, about)), about, terms)
             if isinstance(verdict, Response):
-                return verdict
-    return None
+                return rejection or verdict
+    return rejection
+
+
+def _is_real(hook: Rest, terms: Terms) -> bool:
+    """Return whether the webhook is really called: no simulated behaviour takes precedence."""
+    admission = terms.admission
+    return (
+        isinstance(admission.others, Recorded)
+        and hook.get(_BEHAVES) is None
+        and text_of(hook, "name") not in admission.webhooks
+    )
+
+
+def _called(hook: Rest, about: About, terms: Terms, phase: str) -> Part:
+    # Imported on demand: only external clients have real webhooks.
+    from wavetank.model.apiserver.admission.real_hooks import called
+
+    return called(hook, about, terms, phase)
 
 
 # -- webhook matching ---------------------------------------------------------------------------
@@ -115,19 +150,34 @@ def _hooks(kind: str, about: About) -> Part:
         return ()
     found = yield SomeFromCache(kind)
     return tuple(
-        hook.set(_BEHAVES, behaviour_in(each.metadata.annotations, text_of(hook, "name")))
+        hook.set(_BEHAVES, behaviour_in(each.metadata.annotations, text_of(hook, "name"))).set(
+            OWNER, each.metadata.name
+        )
         for each in found
         for _, hook in items_of(each.rest, "webhooks")
     )
 
 
+def equivalent_versions(hook: Rest, about: About, terms: Terms) -> Part:
+    """Return the apiVersions in which the webhook may get the request, the request's own first."""
+    row = about.row
+    served = [terms.api_version or row.api_version]
+    if text_of(hook, "matchPolicy") != "Exact":
+        served += [row.api_version, *row.served]
+        if about.defined and _is_real(hook, terms) and (found := (yield from definition_of(row))):
+            served += [each.api_version for _, each in defined_kinds(found)]
+    return tuple(served)
+
+
+def has_rule_for(hook: Rest, about: About, api_versions: tuple[str, ...]) -> bool:
+    """Return whether a rule of the webhook matches the request in one of these apiVersions."""
+    versions = tuple(each.rpartition("/")[2] for each in api_versions)
+    return any(_names(rule, about, versions) for _, rule in items_of(hook, "rules"))
+
+
 def is_for(hook: Rest, about: About, terms: Terms) -> Part:
     """Return whether the webhook's rules and selectors match the request."""
-    served = [terms.api_version or about.row.api_version]
-    if text_of(hook, "matchPolicy") != "Exact":
-        served += [about.row.api_version, *about.row.served]
-    versions = tuple(each.rpartition("/")[2] for each in served)
-    if not any(_names(rule, about, versions) for _, rule in items_of(hook, "rules")):
+    if not has_rule_for(hook, about, (yield from equivalent_versions(hook, about, terms))):
         return False
     objects = [each for each in (about.obj, about.old) if each is not None]
     if not any(_selects(hook, "objectSelector", each.metadata.labels) for each in objects):
@@ -214,7 +264,7 @@ def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
     """Yield the fields of the AdmissionReview's ``request``."""
     row, metadata = about.row, about.subject.metadata
     group = {"group": row.group, "version": row.version}
-    posted_group, kind = _POSTED.get(about.subresource, (row.group, row.kind))
+    posted_group, kind = POSTED.get(about.subresource, (row.group, row.kind))
     yield "kind", {**group, "group": posted_group, "kind": kind}
     yield "resource", {**group, "resource": row.plural}
     if about.subresource:
@@ -225,7 +275,7 @@ def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
     yield "dryRun", dry_run
     for name, obj in (("object", about.obj), ("oldObject", about.old)):
         data = None if obj is None else encode_object(obj)
-        if data is not None and about.subresource in _POSTED:
+        if data is not None and about.subresource in POSTED:
             version = f"{posted_group}/v1".removeprefix("/")
             data = {"apiVersion": version, "kind": kind, "metadata": data["metadata"]}
         yield name, data
@@ -241,7 +291,7 @@ def _asked(hook: Rest, about: About, terms: Terms) -> Verdict | Response:
     if isinstance(result, Unanswered) and result.after is not None and result.after < seconds:
         result = result.late
     if isinstance(result, Verdict):
-        return result if result.allowed else _denied(name, result)
+        return result if result.allowed else denied(name, result)
     if text_of(hook, "failurePolicy") == "Ignore":
         return Verdict()
     why = hook.get(_UNRESOLVED) or why_unanswered(result)
@@ -271,7 +321,7 @@ def internal_error(why: str) -> Response:
     )
 
 
-def _denied(name: str, verdict: Verdict) -> Response:
+def denied(name: str, verdict: Verdict) -> Response:
     """Return the response for a webhook's denial, with a status code of at least 400."""
     why = verdict.message or verdict.reason
     text = f'admission webhook "{name}" denied the request'
@@ -279,12 +329,17 @@ def _denied(name: str, verdict: Verdict) -> Response:
     return Told(max(verdict.code, 400), verdict.reason, message)
 
 
+def patched_deletion(name: str) -> Response:
+    """Return the error for a webhook that responds to a deletion with a patch."""
+    message = "attempted to modify the object, which is not supported for this operation"
+    return internal_error(f'admission webhook "{name}" {message}')
+
+
 def _patched(hook: Rest, about: About, verdict: Verdict) -> Any:
     """Return the object with the webhook's patch and defaults applied, or an error response."""
     name = text_of(hook, "name")
     if about.operation == DELETE:
-        message = "attempted to modify the object, which is not supported for this operation"
-        return internal_error(f'admission webhook "{name}" {message}')
+        return patched_deletion(name)
     try:
         data = json_patch(encode_object(about.obj), thaw(verdict.patch))
         if struct := struct_of_row(about.row):

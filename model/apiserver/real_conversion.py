@@ -1,0 +1,163 @@
+"""Conversion of custom resources by a real webhook, from its recorded responses.
+
+Models the storage codec and ``webhook_converter.go`` of apiextensions-apiserver. The handler works
+in the version of the request: what it reads is converted to that version, and what it writes is
+converted to the storage version. The response to a write is not converted back from storage, so a
+lossy conversion shows only in the next read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from wavetank.model.api.carried import text_of, within
+from wavetank.model.api.codec import Undecodable
+from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.json_text import json_object
+from wavetank.model.api.kind import Kind
+from wavetank.model.api.kinds import defined_kinds, store_key_of
+from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.api.structural.schema import schema_of
+from wavetank.model.api.wire import freeze
+from wavetank.model.apiserver.admission.behaviour import behaviour_in
+from wavetank.model.apiserver.admission.recorded import CONVERT, Callout, Recorded, call_out
+from wavetank.model.apiserver.asks import Part
+from wavetank.model.apiserver.custom import as_defined, stored_version
+from wavetank.model.apiserver.reading import Unreadable
+from wavetank.model.apiserver.watch_cache import Cached, WatchCache
+from wavetank.model.etcd.requests import Put, RangeReply, Txn, TxnReply
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+
+def has_real_webhook(definition: CustomResourceDefinition) -> bool:
+    """Return whether the CRD converts by a webhook whose behaviour no annotation simulates."""
+    strategy = text_of(within(definition.spec.rest, "conversion"), "strategy")
+    return strategy == "Webhook" and not behaviour_in(definition.metadata.annotations, "conversion")
+
+
+def row_in(definition: CustomResourceDefinition, version: str) -> Kind:
+    """Return the :class:`Kind` of one version of a CRD, which need not be served."""
+    rows = {row.version: row for _, row in defined_kinds(definition)}
+    if version in rows:
+        return rows[version]
+    unserved = next(each for each in definition.spec.versions if each.name == version)
+    return evolve(
+        next(iter(rows.values())), version=version, schema=schema_of(definition, unserved)
+    )
+
+
+def conversion_callout(
+    definition: CustomResourceDefinition,
+    row: Kind,
+    objects: Sequence[Any],
+    calls: Sequence[tuple[str, int]],
+) -> Callout:
+    """Return the call that converts these JSON objects to the version of ``row``."""
+    request = freeze({"desiredAPIVersion": row.api_version, "objects": list(objects)})
+    webhook = within(definition.spec.rest, "conversion", "webhook")
+    return Callout(CONVERT, webhook, request, tuple(calls))
+
+
+def with_original_metadata(original: dict[str, Any], data: dict[str, Any]) -> dict[str, Any]:
+    """Return a converted object whose metadata is unchanged, except labels and annotations."""
+    changeable = ("labels", "annotations")
+    metadata = {k: v for k, v in original["metadata"].items() if k not in changeable}
+    metadata |= {k: v for k, v in data.get("metadata", {}).items() if k in changeable and v}
+    return {**data, "metadata": metadata}
+
+
+def converted(
+    definition: CustomResourceDefinition,
+    row: Kind,
+    wanted: Sequence[tuple[str, int, Any]],
+    recorded: Recorded,
+) -> Part:
+    """Convert objects to the version of ``row``. Each comes with a label and its revision.
+
+    Raises :class:`Unreadable` with code 500 if the webhook fails.
+    """
+    if not has_real_webhook(definition):
+        return [evolve(obj, api_version=row.api_version) for _, _, obj in wanted]
+    calls = [(f"{CONVERT} {label} to {row.version}", revision) for label, revision, _ in wanted]
+    originals = [encode_object(obj) for _, _, obj in wanted]
+    if missing := recorded.missing(calls):
+        objects, open_calls = [originals[n] for n in missing], [calls[n] for n in missing]
+        yield from call_out(conversion_callout(definition, row, objects, open_calls))
+    results = []
+    for original, reply in zip(originals, recorded.replies_to(calls), strict=True):
+        failed = f"conversion webhook for {original['apiVersion']}, Kind={row.kind} failed"
+        if reply.failure:
+            raise Unreadable(f"{failed}: {reply.failure}", 500)
+        data = with_original_metadata(original, json_object(reply.body) or {})
+        try:
+            results.append(as_defined(decode_object(data, row=row), row))
+        except Undecodable as error:
+            raise Unreadable(f"{failed}: {error}", 500) from None
+    return results
+
+
+def through_webhook(
+    handler: Part, definition: CustomResourceDefinition, row: Kind, recorded: Recorded
+) -> Part:
+    """Run a handler for the version of ``row``, converting what it reads and writes."""
+    result: Any = None
+    while True:
+        try:
+            ask = handler.send(result)
+        except StopIteration as end:
+            return end.value
+        if isinstance(ask, Txn):
+            ask = yield from _for_storage(ask, definition, row, recorded)
+        result = yield from _as_read((yield ask), definition, row, recorded)
+
+
+def _needs(obj: Any, row: Kind) -> bool:
+    return getattr(obj, "kind", "") == row.name and obj.api_version != row.api_version
+
+
+def _for_storage(
+    txn: Txn, definition: CustomResourceDefinition, row: Kind, recorded: Recorded
+) -> Part:
+    storage, operations = row_in(definition, stored_version(definition)), []
+    for each in txn.success:
+        if isinstance(each, Put) and _needs(each.value, storage):
+            revision = txn.compares[0].value
+            label = f"the update of {each.key}" if revision else f"the new {row.kind}"
+            (obj,) = yield from converted(
+                definition, storage, [(label, revision, each.value)], recorded
+            )
+            each = evolve(each, value=obj)
+        operations.append(each)
+    return evolve(txn, success=tuple(operations))
+
+
+def _as_read(
+    result: Any, definition: CustomResourceDefinition, row: Kind, recorded: Recorded
+) -> Part:
+    """Return the result of a read with its objects in the version of ``row``."""
+
+    def in_version(found: Sequence[tuple[Any, int]]) -> Part:
+        others = [(store_key_of(obj), at, obj) for obj, at in found if _needs(obj, row)]
+        results = iter((yield from converted(definition, row, others, recorded)))
+        return [next(results) if _needs(obj, row) else obj for obj, _ in found]
+
+    if isinstance(result, Cached):
+        (obj,) = yield from in_version([(result.obj, result.resource_version)])
+        return evolve(result, obj=obj)
+    if isinstance(result, RangeReply):
+        values = yield from in_version([(each.value, each.mod_revision) for each in result.kvs])
+        kvs = (evolve(each, value=obj) for each, obj in zip(result.kvs, values, strict=True))
+        return evolve(result, kvs=tuple(kvs))
+    if isinstance(result, TxnReply):
+        replies = []
+        for each in result.replies:
+            replies.append((yield from _as_read(each, definition, row, recorded)))
+        return evolve(result, replies=tuple(replies))
+    if isinstance(result, WatchCache) and (cached := result.objects.get(row.name)):
+        values = yield from in_version([(e.obj, e.resource_version) for e in cached.values()])
+        pairs = zip(cached.items(), values, strict=True)
+        objects = FrozenMap({key: evolve(each, obj=obj) for (key, each), obj in pairs})
+        return evolve(result, objects=result.objects.set(row.name, objects))
+    return result
