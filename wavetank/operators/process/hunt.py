@@ -34,6 +34,7 @@ MIN_QUIET_S = 0.25
 MIN_LIMIT_S = 30.0
 """The least time that one wait may take, which includes starting the operator."""
 REPETITIONS = 3
+FINAL_STATE_INVARIANT = "the_end_is_as_if_nothing_had_gone_wrong"
 
 
 @frozen
@@ -86,19 +87,19 @@ class ProcessHunt(OperatorHunt):
         limit: float | None = None,
         max_runs: int | None = None,
     ) -> None:
-        limit = limit or max(MIN_LIMIT_S, 4 * patience)
-        self._bounds = Waiting(MIN_QUIET_S, patience, limit, lambda tank: True)
-        self._process = ProcessRunner(command, self._bounds)
+        self.patience, self.limit = patience, limit or max(MIN_LIMIT_S, 4 * patience)
+        waiting = Waiting(MIN_QUIET_S, patience, self.limit, lambda tank: True)
+        self._process = ProcessRunner(command, waiting)
         super().__init__(self._process, config, without, user=user, invariants=invariants)
         self._oracle = _RevisableOracle(
             lambda plan, each: self.run(plan, plan.oddities, each), self.config
         )
-        self.oracle, self.patience, self.max_runs = self._oracle, patience, max_runs
+        self.oracle, self.max_runs = self._oracle, max_runs
         self.on_run: Callable[[str], None] = lambda phase: None
         self.repetitions: dict[tuple[str, OperatorPlan], Repetitions] = {}
         self.unrepeated: list[str] = []
         self._phase = "searching"
-        self._has_random_values = False
+        self._widened: set[Operations] = set()
         self._confirmed: set[str] = set()
         self._patient: set[Operations] = set()
 
@@ -118,13 +119,16 @@ class ProcessHunt(OperatorHunt):
         """Run the plan's user operations with the ``given`` faults (None: random ones)."""
         self.on_run(self._phase)
         self._process.waiting = self._waiting(plan.errands, is_reference=config is not None)
-        return super().run(plan, given, config)
+        is_variant = config is not None and self._oracle.expected(plan.errands) is not None
+        outcome = super().run(plan, given, config)
+        self.undecided += is_variant and outcome.tank.is_cut_short  # it loosens the expectation
+        return outcome
 
     def _waiting(self, operations: Operations, *, is_reference: bool) -> Waiting:
-        bounds, expected = self._bounds, self._oracle.expected(operations)
+        expected = self._oracle.expected(operations)
         is_confirming = self._phase == "confirming"
         quiet = max(MIN_QUIET_S, 1.5 * self._process.longest_pause)
-        short = min(max(SHORT_PATIENCE_S, 2 * quiet), bounds.patience)
+        short = min(max(SHORT_PATIENCE_S, 2 * quiet), self.patience)
         if is_confirming or not self.runs:  # the first run measures the operator's pauses
             quiet = short
         if expected is None:
@@ -133,10 +137,18 @@ class ProcessHunt(OperatorHunt):
             def is_done(tank: OperatorCluster) -> bool:
                 return not is_confirming and (bool(tank.writes) or not is_first)
 
-            return evolve(bounds, quiet=quiet, is_expected=is_done)
-        is_hasty = self._phase == "shrinking" or (self._has_random_values and not is_confirming)
-        patience = short if is_reference or is_hasty else bounds.patience
-        return Waiting(quiet, patience, bounds.limit, lambda tank: _meets(tank, expected))
+            return Waiting(quiet, self.patience, self.limit, is_done)
+        patience = short if is_reference or self._is_hasty(operations) else self.patience
+        return Waiting(quiet, patience, self.limit, lambda tank: _meets(tank, expected))
+
+    def _is_hasty(self, operations: Operations) -> bool:
+        """Return whether to wait only briefly at an unexpected end.
+
+        An operator that draws random values cannot meet an expectation before it is widened.
+        """
+        if self._phase == "searching":
+            return bool(self._widened) and operations not in self._widened
+        return self._phase == "shrinking"
 
     def _is_spent(self, budget: Budget, began: float) -> bool:
         is_enough = self.max_runs is not None and self.runs >= self.max_runs
@@ -156,7 +168,7 @@ class ProcessHunt(OperatorHunt):
             plan = evolve(plan, oddities=outcome.oddities)
             tank.selected = [name for name in tank.broken if self._confirm(plan, outcome, name)]
         elif self._oracle.expected(plan.errands) is not expected:
-            self._has_random_values = True
+            self._widened.add(plan.errands)
         return outcome
 
     def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
@@ -169,7 +181,10 @@ class ProcessHunt(OperatorHunt):
         if self.repeat(plan, name, symptoms, stop_early=True) is not None:
             self._confirmed |= symptoms
             return True
-        self.unrepeated.append(f"{name}: {'; '.join(outcome.tank.evidence(name)[:1])}")
+        expected = self._oracle.expected(plan.errands) or []
+        was_reference_early = name == FINAL_STATE_INVARIANT and _meets(outcome.tank, expected)
+        if not (was_reference_early or self._is_hasty(plan.errands)):
+            self.unrepeated.append(f"{name}: {'; '.join(outcome.tank.evidence(name)[:1])}")
         return False
 
     def repeat(

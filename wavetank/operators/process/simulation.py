@@ -18,8 +18,10 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.served.final_state import IGNORED_KINDS
+from wavetank.invariants.served.final_state import IGNORED_KINDS, final_state
+from wavetank.model.api.custom import CustomResource
 from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.process.group import ProcessGroup
 from wavetank.operators.process.listener import Listener
@@ -50,6 +52,8 @@ MAX_EXITS = 5
 """Number of exits after the faults have stopped at which the operator stays down."""
 HOT_LOOP_WRITES = 50
 """Number of updates of one object that show a hot loop if the operator never becomes idle."""
+MAX_STATUS_STEPS = 3
+"""Number of status changes in a row that count as progress. Further ones come from a timer."""
 MAX_USER_RETRIES = 4
 """Number of times a user repeats a conflicting request before the faults stop."""
 
@@ -111,7 +115,7 @@ class ProcessSimulation(OperatorSimulation):
         self.exits: list[str] = []
         self.has_connected = self._is_ready = self._is_hot_loop = False
         self.longest_pause = self._idle = 0.0
-        self._activity = self._late_exits = 0
+        self._activity = self._late_exits = self._status_steps = 0
         self._revision = self.session.plane.store.revision
         self._repeated: set[str] = set()
         self._failed: set[str] = set()
@@ -278,6 +282,7 @@ class ProcessSimulation(OperatorSimulation):
         self._revision = store.revision
         if any(each.current.value.kind not in IGNORED_KINDS for each in store.events_after(known)):
             self._repeated.clear()
+            self._status_steps = 0
             self._note_activity()
 
     def respond(
@@ -286,6 +291,7 @@ class ProcessSimulation(OperatorSimulation):
         """Handle a request. Polling, lease renewals and periodic status updates are no activity."""
         pause, writes, events = self._idle, len(self.writes), self.fate.counts.total()
         self._note_changes()
+        before = self.session.plane
         answer, fault = super().respond(_with_json_body(request))
         shape = request_shape(request.method, request.target)
         if self.fate.counts.total() > events:
@@ -296,6 +302,10 @@ class ProcessSimulation(OperatorSimulation):
             if request.method == "POST":
                 self._updates.clear()
             self._note_changes()
+        elif self._status_steps < MAX_STATUS_STEPS and self._has_new_status(before):
+            self.longest_pause = max(self.longest_pause, pause)
+            self._status_steps += 1
+            self._note_activity()
         self._revision = self.session.plane.store.revision
         self._failed.discard(shape)
         if fault is not None and isinstance(answer, ServerResponse) and answer.code >= 400:
@@ -310,6 +320,13 @@ class ProcessSimulation(OperatorSimulation):
             self._timeouts[answer.watch] = monotonic() + (answer.seconds or inf)
             answer = evolve(answer, seconds=0)
         return answer, fault
+
+    def _has_new_status(self, before: ControlPlane) -> bool:
+        """Return whether a custom resource's status has changed in more than its times."""
+        after = self.session.plane
+        events = after.store.events_after(before.store.revision)
+        is_custom = any(isinstance(each.current.value, CustomResource) for each in events)
+        return is_custom and final_state(before, ()) != final_state(after, ())
 
     def _deliver(self, name: str, talk: ServerConnection, fault_type: str) -> None:
         super()._deliver(name, talk, fault_type)

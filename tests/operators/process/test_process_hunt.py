@@ -1,0 +1,161 @@
+"""The hunt for an operator that is a process, with small operators that need no library."""
+
+import json
+import sys
+from textwrap import dedent
+
+import pytest
+
+from tests.paths import ROOT
+from wavetank.cli import main
+
+pytest.importorskip("h11", reason="pip install h11")
+
+from wavetank.operators.plan import OperatorPlan
+from wavetank.operators.process.hunt import FINAL_STATE_INVARIANT, ProcessHunt, Repetitions
+from wavetank.serve.cluster import load_cluster_config
+from wavetank.serve.fault_schedule import WRITES, InjectedFault
+from wavetank.support.errors import BadInput
+
+EXAMPLE = ROOT / "examples" / "process_operator"
+MANIFESTS = str(EXAMPLE / "manifests")
+QUEUES = [sys.executable, "-S", str(EXAMPLE / "queues.py")]
+KILL = InjectedFault(WRITES, "POST */configmaps", 1, "killed", 1)
+
+PRELUDE = f"""
+import os, signal, sys, time
+sys.dont_write_bytecode = True
+sys.path.insert(0, {str(EXAMPLE)!r})
+import queues
+from queues import request
+
+MAPS = "/api/v1/namespaces/default/configmaps"
+
+def exists(name):
+    return request("GET", f"{{MAPS}}/{{name}}").get("code") != 404
+
+def create(name, **data):
+    request("POST", MAPS, {{"metadata": {{"name": name}}, "data": data}})
+"""
+
+
+def hunt_for(tmp_path, source, patience=0.3, **options):
+    """A hunt on an operator that defines ``reconcile(queue)``."""
+    path = tmp_path / "my_operator.py"
+    path.write_text(f"{PRELUDE}{dedent(source)}\nqueues.reconcile = reconcile\nqueues.main()")
+    command = [sys.executable, "-S", str(path)]
+    return ProcessHunt(command, load_cluster_config([MANIFESTS]), patience=patience, **options)
+
+
+def after_creation(hunt, *faults):
+    return hunt.judged(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults)
+
+
+def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys):
+    options = ["--faults", "killed", "--patience", "0.3", "--runs", "4", "--save", str(tmp_path)]
+    assert main(["hunt", "--operator", MANIFESTS, *options, "--", *QUEUES]) == 1
+    output = capsys.readouterr().out
+    assert "the operator is killed before the response" in output
+    assert "Service default/orders is missing" in output
+    assert "repeated in 3 of 3 runs" in output and "seed 0" in output
+
+    (trace,) = map(str, tmp_path.glob("*.json"))
+    assert main(["replay", trace]) == 1
+    assert "Service default/orders is missing" in capsys.readouterr().out
+    assert main(["replay", trace, "--patience", "0.3", "--operator", "--", *QUEUES, "--fixed"]) == 0
+    assert "holds now, in 3 runs" in capsys.readouterr().out
+
+
+def test_the_fixed_operator_raises_no_alarm(capsys):
+    options = ["--patience", "1", "--runs", "4", "--no-save", "--format", "json"]
+    assert main(["hunt", MANIFESTS, *options, "--operator", "--", *QUEUES, "--fixed"]) == 0
+    result = json.loads(capsys.readouterr().out)
+    assert (result["runs"], result["counterexamples"], result["undecided"]) == (4, [], 0)
+
+
+def test_a_violation_that_does_not_repeat_is_not_reported(tmp_path):
+    source = f"""
+    def reconcile(queue):
+        if exists("first") and not exists("second") and not os.path.exists({f"{tmp_path}/once"!r}):
+            open({f"{tmp_path}/once"!r}, "w").close()
+            create("stray")
+        create("first")
+        create("second")
+    """
+    hunt = hunt_for(tmp_path, source)
+    assert after_creation(hunt, KILL).tank.broken == ()
+    assert list(hunt.repetitions.values()) == [Repetitions(0, 3)]
+    (message,) = hunt.unrepeated
+    assert message.startswith(f"{FINAL_STATE_INVARIANT}: ConfigMap default/stray exists")
+
+
+def test_a_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
+    source = """
+    LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
+    while request("POST", LEASES, {"metadata": {"name": "leader"}}).get("code") == 409:
+        time.sleep(15)
+
+    def reconcile(queue):
+        if exists("first") and not exists("second"):
+            time.sleep(1)
+        create("first")
+        create("second")
+    """
+    hunt = hunt_for(tmp_path, source, patience=5)
+    outcome = after_creation(hunt, KILL)
+    assert outcome.oddities == (KILL,) and outcome.tank.broken == ()
+    assert (hunt.runs, hunt.undecided) == (2, 0)
+
+
+def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path):
+    source = """
+    def reconcile(queue):
+        if exists("first") and not exists("second"):
+            os.kill(os.getpid(), signal.SIGSTOP)
+        create("first")
+        create("second")
+    """
+    hunt = hunt_for(tmp_path, source)
+    after_creation(hunt)
+    hunt.limit = 2
+    assert after_creation(hunt, KILL).tank.broken == ()
+    assert (hunt.undecided, hunt.unrepeated) == (1, [])
+
+
+def test_random_values_are_accepted(tmp_path):
+    source = """
+    def reconcile(queue):
+        create("first", password=os.urandom(8).hex())
+    """
+    hunt = hunt_for(tmp_path, source)
+    assert after_creation(hunt, KILL).tank.broken == ()
+    assert (hunt.undecided, hunt.unrepeated) == (0, [])
+
+
+@pytest.mark.parametrize(
+    ("program", "message"),
+    [
+        ("raise SystemExit('no license')", r"exited with code 1; its log ends with:\n  no license"),
+        ("import time; time.sleep(600)", "sent no request within 0.5 s"),
+    ],
+)
+def test_an_operator_that_does_not_start_is_bad_input(program, message):
+    limit = 0.5 if "sleep" in program else None
+    command = [sys.executable, "-S", "-c", program]
+    with pytest.raises(BadInput, match=message):
+        after_creation(ProcessHunt(command, load_cluster_config([MANIFESTS]), limit=limit))
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (["--operator"], "needs a Python file or module, or a command"),
+        (["--operator", "op.py", "--", "true"], "not both"),
+        (["--patience", "3"], "--patience needs --operator with a command"),
+        (["--operator", MANIFESTS, "--", "./no-such-program"], "cannot run ./no-such-program"),
+        (["--operator", "--", "true"], "--script"),
+    ],
+)
+def test_bad_arguments(arguments, message, capsys):
+    assert main(["hunt", "--no-save", *arguments]) == 2
+    assert message in capsys.readouterr().err
