@@ -7,6 +7,8 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.model.api.rows import KINDS
+from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import (
     Bookmark,
     Call,
@@ -19,8 +21,9 @@ from wavetank.model.cluster.clients import (
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.world import Action, Transition
 from wavetank.views.kube import SCENE as KUBE
-from wavetank.views.kube_events import kube_events, status_line, watch_arrows
+from wavetank.views.kube_events import kube_events, status_line
 from wavetank.views.kube_lanes import process_lane, server_lane
+from wavetank.views.objects import without_default_namespace as short
 from wavetank.views.scene import Arrow, Event, Fate, Traffic
 
 EXTERNAL_CLIENTS_ID = process_lane(CLIENTS).identity
@@ -49,6 +52,20 @@ def served_actors(action: Action) -> tuple[str, ...]:
     return (EXTERNAL_CLIENTS_ID,) if isinstance(action, CLIENT_ACTIONS) else KUBE.actors(action)
 
 
+def _watch_arrow(server: str, event: WatchEvent) -> Arrow:
+    """Return the arrow for an event whose object is JSON. A bookmark or an error names none."""
+    data: Any = event.object
+    meta = data.get("metadata") or {}
+    if not meta.get("name"):
+        return Arrow(server, EXTERNAL_CLIENTS_ID, event.type, traffic=Traffic.WATCH)
+    key = "/".join(filter(None, (meta.get("namespace"), meta["name"])))
+    group = data.get("apiVersion", "").rpartition("/")[0]
+    kind = data.get("kind", "")
+    name = f"{kind if kind in KINDS else f'{kind}.{group}'} {key}"
+    label = f"{event.type} {short(name)}"
+    return Arrow(server, EXTERNAL_CLIENTS_ID, label, traffic=Traffic.WATCH, about=(name,))
+
+
 def client_events(
     plane: ControlPlane,
     action: Action,
@@ -64,9 +81,8 @@ def client_events(
     yield from inner(Transition(done.world, tuple(others)))
     for each in done.observed:
         if isinstance(each, Delivered):
-            yield from watch_arrows(
-                moved.source if moved else server, EXTERNAL_CLIENTS_ID, each.events
-            )
+            source = moved.source if moved else server
+            yield from (_watch_arrow(source, event) for event in each.events)
         elif isinstance(each, Responded):
             code = each.response.code
             fate = Fate.DELIVERED if code < 400 else Fate.REJECTED

@@ -14,12 +14,14 @@ pytest.importorskip("h11", reason="pip install h11")
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.process.hunt import FINAL_STATE_INVARIANT, ProcessHunt, Repetitions
 from wavetank.serve.cluster import load_cluster_config
+from wavetank.serve.controller_selection import with_controllers
 from wavetank.serve.fault_schedule import WRITES, InjectedFault
 from wavetank.support.errors import BadInput
 
 EXAMPLE = ROOT / "examples" / "process_operator"
 MANIFESTS = str(EXAMPLE / "manifests")
 QUEUES = [sys.executable, "-S", str(EXAMPLE / "queues.py")]
+BARE = ["--controllers", "none"]  # without node heartbeats, a run is several times cheaper
 KILL = InjectedFault(WRITES, "POST */configmaps", 1, "killed", 1)
 
 PRELUDE = f"""
@@ -44,7 +46,8 @@ def hunt_for(tmp_path, source, patience=0.3, **options):
     path = tmp_path / "my_operator.py"
     path.write_text(f"{PRELUDE}{dedent(source)}\nqueues.reconcile = reconcile\nqueues.main()")
     command = [sys.executable, "-S", str(path)]
-    return ProcessHunt(command, load_cluster_config([MANIFESTS]), patience=patience, **options)
+    config = with_controllers(load_cluster_config([MANIFESTS]), "none")
+    return ProcessHunt(command, config, patience=patience, **options)
 
 
 def after_creation(hunt, *faults):
@@ -53,7 +56,7 @@ def after_creation(hunt, *faults):
 
 def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys):
     options = ["--faults", "killed", "--patience", "0.3", "--runs", "4", "--save", str(tmp_path)]
-    assert main(["hunt", "--operator", MANIFESTS, *options, "--", *QUEUES]) == 1
+    assert main(["hunt", "--operator", MANIFESTS, *BARE, *options, "--", *QUEUES]) == 1
     output = capsys.readouterr().out
     assert "the operator is killed before the response" in output
     assert "Service default/orders is missing" in output
@@ -67,7 +70,7 @@ def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys)
 
 
 def test_the_fixed_operator_raises_no_alarm(capsys):
-    options = ["--patience", "1", "--runs", "4", "--no-save", "--format", "json"]
+    options = [*BARE, "--patience", "0.5", "--runs", "4", "--no-save", "--format", "json"]
     assert main(["hunt", MANIFESTS, *options, "--operator", "--", *QUEUES, "--fixed"]) == 0
     result = json.loads(capsys.readouterr().out)
     assert (result["runs"], result["counterexamples"], result["undecided"]) == (4, [], 0)
@@ -130,6 +133,17 @@ def test_random_values_are_accepted(tmp_path):
     hunt = hunt_for(tmp_path, source)
     assert after_creation(hunt, KILL).tank.broken == ()
     assert (hunt.undecided, hunt.unrepeated) == (0, [])
+
+
+def test_requests_from_a_web_page_are_refused(tmp_path):
+    source = """
+    def reconcile(queue):
+        connection = queues.HTTPConnection(queues.SERVER)
+        connection.request("GET", MAPS, headers={"Origin": "http://example.com"})
+        create("first", code=str(connection.getresponse().status))
+    """
+    state = dict(after_creation(hunt_for(tmp_path, source)).tank.final_state())
+    assert state["ConfigMap default/first"]["data"] == {"code": "403"}
 
 
 @pytest.mark.parametrize(

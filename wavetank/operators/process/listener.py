@@ -8,7 +8,8 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from wavetank.operators.transport import ServerConnection
-from wavetank.serve.handler import IncomingRequest
+from wavetank.serve.foreign_requests import why_foreign
+from wavetank.serve.handler import IncomingRequest, error_response
 from wavetank.serve.server import HOST
 from wavetank.serve.wire import BadRequestError
 
@@ -74,12 +75,18 @@ class Listener:
     """An HTTP listener on a free port. ``ask`` is called with each complete request."""
 
     def __init__(self, ask: Ask) -> None:
-        self._ask = ask
+        self._handle = ask
         self._socket = socket.create_server((HOST, 0), backlog=socket.SOMAXCONN)
         self._socket.setblocking(False)
         self._selector = selectors.DefaultSelector()
         self._selector.register(self._socket, selectors.EVENT_READ)
         self.url = f"http://{HOST}:{self._socket.getsockname()[1]}"
+
+    def _ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        if why := why_foreign(request.headers, "http"):
+            talk.answer(error_response(403, why, "Forbidden"))
+        else:
+            self._handle(talk, request)
 
     def poll(self, seconds: float) -> bool:
         """Wait up to ``seconds`` for traffic, and process it. Return whether there was any."""
