@@ -37,7 +37,7 @@ CONCEALED = "<a different secret value>"
 _TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?([.,]\d+)?(Z|[+-]\d\d:?\d\d)?")
 _ADDRESS = re.compile(r"\b\d{1,3}(\.\d{1,3}){3}\b")
 _HISTORY_FIELD = re.compile(
-    r"^(kopf|history|events|logs?|node|nodeName)$|^last_?(error|failure|exception)"
+    r"^(kopf|diffBase|history|events|logs?|node|nodeName)$|^last_?(error|failure|exception)"
     r"|(generation|resource_?version|retries|attempts|restarts|failures|duration|uptime)$"
     r"|(retry|attempt|restart|failure|error|reconcile|reconciliation|sync|update)s?_?count$"
     r"|^(reconciles|reconciliations)$",

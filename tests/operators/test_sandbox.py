@@ -122,3 +122,20 @@ def test_a_restart_is_a_new_process_that_shows_nothing_of_wavetank(tmp_path):
     outcome = after_creation(hunt_for(tmp_path, source), on_write(f"POST {MAPS}", "killed"))
     assert (len(outcome.oddities), outcome.ended, outcome.tank.broken) == (1, (), ())
     assert "the operator creates ConfigMap default/settings and gets HTTP 409" in story_of(outcome)
+
+
+def test_a_script_that_serves_metrics_and_expects_to_be_in_a_pod_runs(tmp_path):
+    source = """
+    from http.server import BaseHTTPRequestHandler, HTTPServer
+
+    def reconcile(site):
+        with open("/var/run/secrets/kubernetes.io/serviceaccount/namespace") as file:
+            set_status(site, result=file.read())
+
+    if __name__ == "__main__":
+        server = HTTPServer(("127.0.0.1", 0), BaseHTTPRequestHandler)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        main()
+    """
+    outcome = after_creation(hunt_for(tmp_path, source))
+    assert (result_of(outcome), outcome.tank.refused) == ("default", {})

@@ -129,3 +129,16 @@ def test_damage_that_a_slow_resync_repairs_is_no_finding(tmp_path):
     hunt = hunt_for(tmp_path, source)
     assert after_creation(hunt, on_write(f"POST {MAPS}", "unavailable", 0)).tank.broken
     assert hunt.go(Budget(steps=hunt.steps + 1), 0).found is None  # ends after that same fault
+
+
+def test_a_resource_that_another_names_comes_first_and_is_not_deleted_at_random(tmp_path):
+    head = "---\napiVersion: example.com/v1\nkind: Website\n"
+    (tmp_path / "sites.yaml").write_text(
+        f"{head}metadata: {{name: a}}\nspec: {{mirrors: z}}\n{head}metadata: {{name: z}}\n"
+    )
+    paths = [str(EXAMPLES / "definition.yaml"), str(tmp_path / "sites.yaml")]
+    user = GeneratedUser(load_cluster_config(paths))
+    for seed in range(20):
+        words = [each.words for each in user.random_operations(seed)]
+        assert words[0] == "creates Website default/z"
+        assert "deletes Website default/z" not in words

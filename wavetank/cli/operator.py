@@ -143,6 +143,8 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
 
 def print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
     """Print the timeline of events, in simulated seconds."""
+    if not is_verbose():
+        timeline = _without_bookkeeping(timeline)
     lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
     shown = set(range(len(lines)))
     if len(lines) > MAX_TIMELINE_LINES and not is_verbose():
@@ -157,6 +159,18 @@ def print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
             part = [f"{'...':>8}    {len(part)} lines omitted (--verbose shows them)"]
         for line in part:
             print_line(line)
+
+
+def _without_bookkeeping(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
+    """Leave out kopf's own writes, unless a fault hit them or they come last."""
+    from wavetank.operators.request_text import KOPF_STATE
+
+    following = (*(text for _, text in timeline[1:]), "  !")
+    return [
+        event
+        for event, after in zip(timeline, following, strict=False)
+        if not event[1].endswith(KOPF_STATE) or after.startswith("  !")
+    ]
 
 
 def print_violation(name: str, evidence: Sequence[str]) -> None:

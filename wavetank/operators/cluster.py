@@ -143,6 +143,8 @@ class OperatorCluster:
                 500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
             )
         self._note(request, answer, fault, self._record_writes())
+        if isinstance(answer, ServerResponse) and answer.code == 501:  # exec, logs, port forwarding
+            self.note_refusal(f"use the subresource {path.rpartition('/')[2]}")
         if fault is not None and fault.what == "elsewhere":
             self._server = lagging_server(fault.seconds)
         return answer, fault

@@ -21,6 +21,9 @@ MAX_CHANGES = 4
 """Maximum number of changed fields that are listed for one write."""
 MAX_VALUE_LENGTH = 60
 
+KOPF_STATE = "kopf's handler state"
+"""The description of a write that changes nothing else."""
+
 _SERVER_FIELDS = ("metadata.resourceVersion", "metadata.generation", "metadata.managedFields")
 
 
@@ -76,7 +79,9 @@ def _changes(old: Any, new: Any, path: str) -> Iterator[tuple[str, Any, Any]]:
 def is_kopf_state(path: str) -> bool:
     """Return whether kopf keeps the progress of its handlers in this field."""
     is_annotation = path.startswith("metadata.annotations.")
-    return path.startswith("status.kopf.") or (is_annotation and "kopf" in path)
+    return path.startswith(("status.kopf.", "status.diffBase")) or (
+        is_annotation and "kopf" in path
+    )
 
 
 def describe_changes(kind: str, changes: list[tuple[str, Any, Any]]) -> str:
@@ -95,4 +100,4 @@ def describe_changes(kind: str, changes: list[tuple[str, Any, Any]]) -> str:
             clauses.append(f"{path} = {cut}")
     if len(clauses) > MAX_CHANGES:
         clauses[MAX_CHANGES:] = [f"and {len(clauses) - MAX_CHANGES} more"]
-    return ", ".join(clauses) or ("kopf's handler state" if changes else "no change")
+    return ", ".join(clauses) or (KOPF_STATE if changes else "no change")

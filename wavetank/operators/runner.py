@@ -6,6 +6,7 @@ simulator's side of the exchange with that process.
 
 from __future__ import annotations
 
+import os
 import signal
 from collections.abc import Sequence
 from functools import lru_cache
@@ -34,7 +35,7 @@ MAX_WARNINGS = 200
 
 
 @lru_cache(maxsize=2)
-def _fork_server(program: OperatorProgram, _directory: Path) -> ForkServer:
+def _fork_server(program: OperatorProgram, _directory: Path, _owner: int) -> ForkServer:
     """Return the fork server of an operator. Its name may be relative to the working directory."""
     return ForkServer(program)
 
@@ -69,7 +70,7 @@ def run_operator(
     patience: float = 0,
 ) -> OperatorRun:
     """Run the operator to the end. Raises ``BadInput`` if ``program`` is not an operator."""
-    server = _fork_server(program, Path.cwd())
+    server = _fork_server(program, Path.cwd(), os.getpid())
     try:
         tank = OperatorSimulation(config, errands, fate, patience)
         supervisor = _Supervisor(server, tank)

@@ -12,6 +12,7 @@ from wavetank.operators.plan import OperatorPlan
 from wavetank.serve.fault_schedule import FAULT_TYPES, USER, InjectedFault
 
 _DETAILS = re.compile(r"(?<=[a-z] )[\w.*-]+/[\w.*-]+|\d+|\bonce\b|\btimes\b|(?<= is )[\[{].*")
+_LOCATION = re.compile(r"\(\S+:\d+\)$")
 
 
 def symptoms_of(outcome: OperatorRun, invariant: str) -> set[str]:
@@ -21,7 +22,8 @@ def symptoms_of(outcome: OperatorRun, invariant: str) -> set[str]:
     """
     lines = outcome.tank.evidence(invariant)
     if invariant == "the_operator_comes_to_rest" and outcome.tank.errors:
-        lines = (outcome.tank.errors[-1].partition(":")[0],)
+        error = outcome.tank.errors[-1]
+        return {f"{invariant}: {error.partition(':')[0]} {' '.join(_LOCATION.findall(error))}"}
     return {f"{invariant}: {' '.join(_DETAILS.sub('', line).split())}" for line in lines}
 
 

@@ -43,6 +43,8 @@ CONVERGENCE_TIMEOUT_S = 600.0
 
 MAX_EXCHANGES = 10_000
 """Number of requests and watch deliveries at which a run is cut short."""
+MAX_WRITES = 600
+"""Number of effective writes at which a run is cut short. Only a hot loop makes that many."""
 
 
 class OperatorSimulation(OperatorCluster):
@@ -145,8 +147,8 @@ class OperatorSimulation(OperatorCluster):
         answer, fault = self.respond(request)
         if request.method != "GET":
             self._stir()
-        if len(self.log) > MAX_EXCHANGES:
-            self.tell(f"the run is cut short after {MAX_EXCHANGES:,} requests and watch events")
+        if len(self.log) > MAX_EXCHANGES or len(self.writes) > MAX_WRITES:
+            self.tell(f"the run is cut short after {len(self.log):,} requests and watch events")
             self.is_cut_short = True
             self._finish()
         elif isinstance(answer, WatchStream):

@@ -16,6 +16,7 @@ from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.objects import encode_object
+from wavetank.model.api.wire import thaw
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.operators.spec_edits import spec_edits
 from wavetank.serve.discovery import served_kinds
@@ -103,11 +104,19 @@ class _Subject:
 
 
 class GeneratedUser:
-    """The built-in :class:`User`. Raises ``BadInput`` if there is no custom resource."""
+    """The built-in :class:`User`. Raises ``BadInput`` if there is no custom resource.
+
+    A resource that another one names is created before it and outlasts it, since a dangling
+    reference would be the user's mistake.
+    """
 
     def __init__(self, config: KubeConfig) -> None:
         self.initial_objects = tuple(o for o in config.objects if not isinstance(o, CustomResource))
-        self._resources = [_resource(each, config) for each in custom_resources_of(config)]
+        resources = custom_resources_of(config)
+        referrers = {id(each): _count_referrers(each, resources) for each in resources}
+        ordered = sorted(resources, key=lambda each: -referrers[id(each)])
+        self._resources = [_resource(each, config) for each in ordered]
+        self._required = sum(map(bool, referrers.values()))
         self._namespace = _new_namespace(config)
 
     def scenarios(self) -> Sequence[Scenario]:
@@ -132,12 +141,16 @@ class GeneratedUser:
     def random_operations(self, seed: int) -> Operations:
         """Return a random life for each object, interleaved."""
         random = Random(f"errands {seed}")
-        pending = []
-        for each in (*self._resources, *([self._namespace] if random.random() < 0.25 else ())):
+        subjects = (*self._resources, *([self._namespace] if random.random() < 0.25 else ()))
+        interleaved, pending = [], []
+        for index, each in enumerate(subjects):
             edits = random.choices(each.edits, k=random.choice((0, 1, 1, 2))) if each.edits else []
             ending = (each.delete, each.create)[: random.randrange(3)]
-            pending.append([each.create, *edits, *ending])
-        interleaved = []
+            if index < self._required:
+                interleaved.append(each.create)
+                pending.append(edits)
+            else:
+                pending.append([each.create, *edits, *ending])
         while any(pending):
             interleaved.append(random.choice([life for life in pending if life]).pop(0))
         return tuple(interleaved)
@@ -151,6 +164,19 @@ def lifecycle_operations(config: KubeConfig) -> tuple[UserOperation, ...]:
 def generate_operations(config: KubeConfig, seed: int) -> tuple[UserOperation, ...]:
     """Generate the user operations for ``seed``, interleaving those on different resources."""
     return GeneratedUser(config).random_operations(seed)
+
+
+def _count_referrers(resource: CustomResource, resources: Sequence[CustomResource]) -> int:
+    """Return how many other resources name this one, directly or through others."""
+    named = [resource]
+    for each in named:
+        name = json_text(each.metadata.name)
+        named += [
+            other
+            for other in resources
+            if other not in named and name in json_text([thaw(other.spec), thaw(other.rest)])
+        ]
+    return len(named) - 1
 
 
 def _resource(resource: CustomResource, config: KubeConfig) -> _Subject:
