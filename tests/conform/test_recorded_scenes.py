@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.conform.known_differences import listed
 from tests.paths import ROOT
 from wavetank.cli import main
 from wavetank.conform.scenes.replay import first_difference
@@ -13,12 +14,12 @@ from wavetank.conform.scenes.script import bundled_scenes, read_scenes
 RECORDING = ROOT / "tests/conform/recorded/scenes_1.34.jsonl.gz"
 
 
-def test_the_scenes_that_differ_are_those_that_the_page_names() -> None:
-    page = RECORDING.with_name("README.md").read_text(encoding="utf-8")
+def test_the_scenes_that_differ_are_those_that_are_listed() -> None:
+    known = {name for name, _ in listed("scenes_1.34")}
     for scene in read_scenes(RECORDING):
         if len(scene["lines"][0]["moves"]) < 100:  # large clusters are left to the command
             found = first_difference(scene)
-            assert bool(found) == (f"*{scene['name'].partition(': ')[2]}*" in page), found
+            assert bool(found) == (scene["name"] in known), found
 
 
 def test_words_become_objects() -> None:

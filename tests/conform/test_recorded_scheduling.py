@@ -33,6 +33,31 @@ def test_more_of_them_agree() -> None:
         assert outcome.agrees, outcome.difference()
 
 
+def test_in_1_20_pods_on_ineligible_nodes_of_an_eligible_domain_count() -> None:
+    def node(name, **labels):
+        status = {"allocatable": {"pods": "9"}}
+        return {"metadata": {"name": name, "labels": labels}, "status": status}
+
+    def pod(name, **spec):
+        metadata = {"name": name, "namespace": "default", "labels": {"app": "web"}}
+        return {"metadata": metadata, "spec": {"containers": [{"name": "c", "image": "i"}], **spec}}
+
+    spread = {"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    spread["labelSelector"] = {"matchLabels": {"app": "web"}}
+    given = {
+        "nodes": [
+            node("a", zone="x", disk="ssd"),
+            node("b", zone="x"),
+            node("c", zone="y", disk="ssd"),
+        ],
+        "pods": [pod("old", nodeName="b")],
+        "pod": pod("new", nodeSelector={"disk": "ssd"}, topologySpreadConstraints=[spread]),
+    }
+    nodes = SCHEDULER_DECISION.decided(given)["nodes"]
+    assert list(nodes["a"]["failures"]) == ["PodTopologySpread"]
+    assert nodes["c"]["fits"]
+
+
 def test_a_difference_names_the_plugin(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     lines = OWN.read_text(encoding="utf-8").splitlines()
     case = next(data for data in map(json.loads, lines) if "scores" in data["expected"])

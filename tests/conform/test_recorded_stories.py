@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.conform.known_differences import complaints
 from wavetank.cli import main
 from wavetank.conform.cluster.recording import read_scenarios
 from wavetank.conform.cluster.replay import first_difference
@@ -48,8 +49,4 @@ def test_webhooks_are_called_and_clients_warned_as_by_a_real_server() -> None:
 
 
 def test_nodes_daemons_and_the_others_live_through_written_stories_alike() -> None:
-    """Every tenth, but for those that the recordings' README names as different."""
-    page = (RECORDED / "README.md").read_text(encoding="utf-8")
-    for story in list(read_scenarios(RECORDED / "infrastructure_1.34.jsonl.gz"))[::10]:
-        name = story["name"].partition("-")[2].rpartition("-")[0]
-        assert f"-{name}`" in page or first_difference(story) == {}, story["name"]
+    assert complaints("infrastructure_1.34", every=10) == []

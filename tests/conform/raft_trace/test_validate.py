@@ -81,6 +81,27 @@ def test_a_trace_of_the_model_is_explained(name: str, seed: int) -> None:
     assert verdict.explained == verdict.events
 
 
+def test_changes_that_a_leader_did_not_validate_are_explained_by_a_named_assumption() -> None:
+    config = NodeConfig(disable_conf_change_validation=True)
+    events = trace(Plan(config=config, actions=500, often=(("change_conf", 5.0),)))
+    verdict = validate(events, "t")
+    assert "explained, assuming Config.DisableConfChangeValidation" in format_summary(verdict)
+    assert verdict.agrees and verdict.as_json()["assumed"]
+    strict = validate(events, "t", Assumptions(conf_change_validation=True))
+    assert strict.event is not None and strict.event.name == "ChangeConf"
+    assert not validate(trace(Plan(actions=150)), "t").assumed
+
+
+def test_an_unvalidated_change_may_be_appended_without_an_event() -> None:
+    """An empty change is not traced. Here one is proposed while another change is pending."""
+    config = NodeConfig(disable_conf_change_validation=True)
+    events = trace(Plan(config=config, actions=500, often=(("change_conf", 5.0),)))
+    second = validate(events, "t", Assumptions(conf_change_validation=True)).explained
+    events = [*events[:second], events[second + 1]]  # the acknowledgement without its ChangeConf
+    assert not validate(events, "t", Assumptions(conf_change_validation=True)).agrees
+    assert validate(events, "t").agrees
+
+
 def test_the_plans_reach_what_they_are_for() -> None:
     seen: set[str] = set()
     for name, plan in PLANS.items():

@@ -13,7 +13,13 @@ from wavetank.conform.raft_trace import MAX_STATES
 from wavetank.conform.raft_trace.event import Event, agrees, differences
 from wavetank.conform.raft_trace.inflight_limit import DEFAULT_MAX_INFLIGHT, infer_max_inflight
 from wavetank.conform.raft_trace.inputs import first_starts, possible_steps, restarts
-from wavetank.conform.raft_trace.search import Candidate, Hypothesis, Search, with_lookahead
+from wavetank.conform.raft_trace.search import (
+    APPEND_EVENTS,
+    Candidate,
+    Hypothesis,
+    Search,
+    with_lookahead,
+)
 from wavetank.conform.raft_trace.tracer import Dialect, node_event
 from wavetank.conform.raft_trace.untraced_steps import levels
 from wavetank.conform.raft_trace.verdict import PossibleState, TraceResult, TraceStatus
@@ -49,29 +55,33 @@ def validate(
     cannot.
     """
     started = perf_counter()
-    verdicts = []
-    for config in _configs(events, assumptions):
-        verdict = _search(events, file, config, assumptions, started)
-        if verdict.outcome is TraceStatus.EXPLAINED:
-            if config.disable_conf_change_validation and assumptions.conf_change_validation is None:
-                return evolve(verdict, assumed="Config.DisableConfChangeValidation")
-            return verdict
-        verdicts.append(verdict)
+    given = assumptions.conf_change_validation
+    verdicts: list[TraceResult] = []
+    for validates in (True, False) if given is None else (given,):
+        if verdicts and not any(
+            each.event and each.event.name in APPEND_EVENTS for each in verdicts
+        ):
+            break  # validation decides only what a leader appends
+        for config in _configs(events, assumptions, validates=validates):
+            verdict = _search(events, file, config, assumptions, started)
+            if verdict.outcome is TraceStatus.EXPLAINED:
+                is_assumed = given is None and not validates
+                return evolve(verdict, assumed="Config.DisableConfChangeValidation" * is_assumed)
+            verdicts.append(verdict)
     undecided = [verdict for verdict in verdicts if verdict.outcome is TraceStatus.UNDECIDED]
     return max(undecided or verdicts, key=lambda verdict: verdict.explained)
 
 
-def _configs(events: Sequence[Event], assumptions: Assumptions) -> Iterator[NodeConfig]:
+def _configs(
+    events: Sequence[Event], assumptions: Assumptions, *, validates: bool
+) -> Iterator[NodeConfig]:
     """Yield the configurations that the nodes may have used. PreVote is visible in the trace."""
     pre_vote = any(event.role == "StatePreCandidate" for event in events)
     known = assumptions.check_quorum
     given = assumptions.max_inflight
     windows = (DEFAULT_MAX_INFLIGHT, *infer_max_inflight(events)) if given is None else (given,)
-    validation = assumptions.conf_change_validation
-    for validates, max_inflight, check_quorum in product(
-        (True, False) if validation is None else (validation,),
-        windows,
-        (False, True) if known is None else (known,),
+    for max_inflight, check_quorum in product(
+        windows, (False, True) if known is None else (known,)
     ):
         yield NodeConfig(
             max_inflight=max_inflight,

@@ -1,0 +1,232 @@
+# Every difference between the model and the recordings in this folder, by cause.
+# `recordings` gives, for each file and case, the differing steps of a request sequence, or the first
+# differing round of a scenario or line of a scene. tests/conform/test_known_differences.py fails for
+# a difference that is not listed, and for a listed one that is gone.
+# The kubelet's differences are the `differs` entries of wavetank/conform/kubelet/stories.yaml.
+
+# -- API server
+
+- kubernetes: Writes an unchanged object again, probably because its stored encoding differs.
+  model: Does not write, so later resourceVersions differ too.
+  recordings:
+    fresh/apiserver_2701: {kinds-2701-1: [24, 25, 26, 27, 28], custom-2701-47: [16, 20, 28, 30, 31, 33]}
+- kubernetes: Makes further writes around the allocation of a Service's addresses and node ports. Which ones is not known.
+  model: Does not.
+  recordings:
+    fresh/apiserver_2701: {scopes-2701-14: [21, 24], services-2701-103: [24, 27], services-2701-125: [7]}
+- kubernetes: Writes again after losing a race for an IP address, and for node ports that a Service named but never got.
+  model: Does not write.
+  recordings:
+    services_1.34: {ports-never-taken: [6], raced-address: [6]}
+- kubernetes: Ends a watch without a resourceVersion with 504 while its cache is behind. The recorder's etcd 3.5.1 cannot report progress.
+  model: Sends the initial events.
+  recordings:
+    fresh/apiserver_2701: {corners-2701-41: [22, 23], corners-2701-63: [18], corners-2701-85: [27]}
+- kubernetes: Returns `internalTrafficPolicy` when an `ExternalName` Service that is already terminating is deleted.
+  model: Omits it.
+  recordings:
+    fresh/apiserver_2701: {services-2701-15: [17]}
+- kubernetes: Lets a Service that becomes `ExternalName` change `clusterIP` if it drops `clusterIPs`.
+  model: Rejects it.
+  recordings:
+    services_1.34: {left-as-it-was: [38]}
+- kubernetes: Ignores a changed `kind` in a StatefulSet's claim template.
+  model: Rejects it as a change of an immutable field.
+  recordings:
+    fresh/apiserver_2701: {fields-2701-90: [28]}
+- kubernetes: Echoes the resourceVersion that a dry-run create or apply sends.
+  model: Omits it.
+  recordings:
+    storage_1.34: {new-metadata: [13, 27, 41]}
+    apply_1.34: {apply-nonsense: [16]}
+- kubernetes: Returns an empty object for a dry run that removes the last finalizer.
+  model: Returns a Status.
+  recordings:
+    storage_1.34: {dependents: [14, 18]}
+- kubernetes: Sends a retry hint for a list at an exact future version, on etcd 3.5.16.
+  model: Sends none, as on etcd 3.5.1.
+  recordings:
+    storage_1.34: {collections: [7]}
+    reads_1.34: {versions: [22]}
+- kubernetes: Lists from a cache that has not seen the latest writes to other kinds, with an older resourceVersion.
+  model: Has one cache for all kinds.
+  recordings:
+    reads_1.34: {lagging-lists: [4]}
+- kubernetes: Returns 500 for a Binding without a name.
+  model: Returns 400.
+  recordings:
+    storage_1.34: {bindings-odd: [20]}
+    fresh/apiserver_2701: {corners-2701-63: [30]}
+- kubernetes: Names the plural resource if a deletion's precondition fails only at the write.
+  model: Names the kind.
+  recordings:
+    storage_1.34: {raced-namesake: [7]}
+- kubernetes: Removes an object that gets its first finalizer between a deletion's read and write.
+  model: Marks it for deletion.
+  recordings:
+    storage_1.34: {raced-finalizer: [6, 7]}
+- kubernetes: Ends a watch with 504 while a conversion that its cache did not need at startup keeps failing.
+  model: Rejects it with 429.
+  recordings:
+    reads_1.34: {unconverted: [9]}
+- kubernetes: Repeats some validation causes, and adds some that follow from another.
+  model: Does so only for the common ones.
+  recordings:
+    storage_1.34: {typed-workloads: [6]}
+    patches_1.34: {json-patch-moves: [28], strict-sleeps: [9]}
+    apply_1.34: {pod-resized: [5]}
+    fresh/apiserver_2701: {fields-2701-112: [20]}
+- kubernetes: Ignores a JSON patch that replaces the whole object with a non-object, or rejects it with a cause.
+  model: Rejects it without a cause.
+  recordings:
+    patches_1.34: {json-patch-nonsense: [23, 24]}
+    fresh/apiserver_2701: {pointers-2701-74: [8]}
+- kubernetes: Orders new list items in its own way if `$setElementOrder` is empty, or names only them next to a deletion.
+  model: Orders them differently.
+  recordings:
+    patches_1.34: {strategic-order-of-values: [6], strategic-order-of-items: [5, 24], strategic-new-lists: [11, 14]}
+- kubernetes: Rejects an owner with an empty `apiVersion`, and an applied unknown field that is null.
+  model: Accepts them.
+  recordings:
+    patches_1.34: {reading-owners: [7]}
+    apply_1.34: {apply-nonsense: [21, 45]}
+- kubernetes: Updates a CustomResourceDefinition's accepted names in a later write.
+  model: Updates them in the same write.
+  recordings:
+    custom_1.34: {definition-changes: [8, 10]}
+- kubernetes: Returns 500 for an applied value of the wrong type in a custom resource.
+  model: Returns 422.
+  recordings:
+    custom_1.34: {custom-apply-by-schema: [9, 10, 33, 34]}
+- kubernetes: Keeps a top-level null in a custom resource.
+  model: Drops it.
+  recordings:
+    custom_1.34: {custom-apply-by-schema: [15, 39]}
+- kubernetes: Responds without the stored version's defaults to a write in another version.
+  model: Adds them.
+  recordings:
+    custom_1.34: {custom-stored-and-typed: [12]}
+
+# -- Controllers
+
+- kubernetes: Leaves `desired-replicas` on a ReplicaSet that it does not scale, and stops rolling out.
+  model: Updates it and continues.
+  recordings:
+    fresh/workloads: {deployments-annotated-for-this-size-0007: [1], deployments-recreate-midway-0000: [4]}
+- kubernetes: Does not wake a Recreate Deployment for its last old pod while a failed pod remains.
+  model: Wakes it.
+  recordings:
+    fresh/workloads: {deployments-recreate-waits-for-all-0002: [3]}
+- kubernetes: Writes a Deployment's revision and status in the sync that creates a ReplicaSet.
+  model: Writes them in the next sync.
+  recordings:
+    fresh/workloads: {deployments-own-name-unseen-0009: [0], deployments-begins-empty-0012: [1]}
+- kubernetes: Keeps a non-numeric revision, and rejects such a rollback.
+  model: Treats it as 0.
+  recordings:
+    fresh/workloads: {deployments-annotated-with-nonsense-0011: [1], deployments-back-to-nonsense-0008: [1]}
+- kubernetes: Adopts a pod by a patch, which cannot conflict.
+  model: Waits for its cache.
+  recordings:
+    fresh/workloads: {replicas-orphan-changed-unseen-0010: [1]}
+- kubernetes: Counts a StatefulSet's pod as replaced when it deletes it.
+  model: Counts it when it observes the deletion.
+  recordings:
+    fresh/workloads: {sets-rolls-the-gone-0005: [2]}
+- kubernetes: Has no default partition without `rollingUpdate`, so a pod can return in the old version.
+  model: Uses partition 0.
+  recordings:
+    fresh/workloads: {sets-bare-strategy-0001: [3], sets-bare-strategy-grows-0006: [3]}
+- kubernetes: Fails to write an inconsistent Job status.
+  model: Writes it.
+  recordings:
+    fresh/workloads: {jobs-backs-off-beside-the-ready-0015: [0], jobs-shrinks-and-tells-0003: [2], jobs-suspended-and-done-0014: [0], jobs-index-won-and-lost-0016: [0]}
+- kubernetes: Leaves the finalizer on a pod created for a finished Job until the next change.
+  model: Removes it.
+  recordings:
+    fresh/workloads: {jobs-tracked-after-the-end-0013: [1]}
+- kubernetes: Picks either of a Job's two equal pods on each retry.
+  model: Picks the same pod.
+  recordings:
+    fresh/workloads: {jobs-shrinking-refused-0004: [2]}
+- kubernetes: Probably by a race, releases the pods of a Job in foreground deletion before it counts them as failed.
+  model: Counts them.
+  recordings:
+    fresh/cluster_2701: {indexes-2701-0037: [2]}
+- kubernetes: Never finds a Job that a CronJob created but did not record (fixed in later releases).
+  model: Finds it.
+  recordings:
+    infrastructure_1.34: {crons-forgotten-0085: [1], crons-ended-forgotten-0046: [2], crons-status-refused-0156: [0]}
+- kubernetes: Reads a CronJob's changed schedule when that next fires.
+  model: Reads it at once.
+  recordings:
+    infrastructure_1.34: {crons-new-schedule-0059: [1]}
+- kubernetes: Starts a Job at another time on the day before a skipped midnight.
+  model: Follows the wall clock.
+  recordings:
+    infrastructure_1.34: {crons-santiago-0083: [0]}
+- kubernetes: Omits from an EndpointSlice a pod whose node does not exist.
+  model: Includes it.
+  recordings:
+    infrastructure_1.34: {endpoints-node-missing-0162: [0]}
+- kubernetes: Does not replace an EndpointSlice that a finalizer holds.
+  model: Replaces it.
+  recordings:
+    infrastructure_1.34: {endpoints-slice-leaving-0094: [1]}
+- kubernetes: Does not recount a PodDisruptionBudget when a pod loses its labels.
+  model: Recounts at once.
+  recordings:
+    infrastructure_1.34: {budgets-relabelled-0056: [1]}
+- kubernetes: Does not delete a new dependent during foreground deletion.
+  model: Deletes it.
+  recordings:
+    infrastructure_1.34: {owners-latecomer-0064: [1]}
+- kubernetes: Reports `ContentDeletionFailed` when a pod in a terminating namespace exceeds its grace period.
+  model: Keeps waiting.
+  recordings:
+    infrastructure_1.34: {namespaces-pod-overdue-0011: [0]}
+- kubernetes: May taint one node for eviction as all become unreachable.
+  model: Taints none.
+  recordings:
+    infrastructure_1.34: {nodes-all-silent-0005: [2]}
+- kubernetes: Marks a claim `Lost` when its volume is deleted.
+  model: Leaves it `Bound`.
+  recordings:
+    scenes_1.34: {"binder: a volume goes": [2]}
+
+# -- Scheduler
+
+- kubernetes: Does not requeue a pod for some events that satisfy its inter-pod affinity or anti-affinity.
+  model: Requeues it.
+  recordings:
+    scenes_1.34: {"scheduler: who will not have it leaves": [2], "scheduler: one of two foes leaves": [3]}
+    fresh/cluster_2701: {places-2701-0030: [12]}
+- kubernetes: Restores `DisruptionTarget` on a terminating victim after a status write has removed it.
+  model: Does not.
+  recordings:
+    fresh/cluster_2701: {priorities-2701-0015: [8]}
+- kubernetes: Runs a useless scheduling cycle after a node's taints change.
+  model: Runs none.
+  recordings:
+    scenes_1.34: {"scheduler: another taint": [2], "scheduler: a taint where there is no room": [2]}
+- kubernetes: Reserves a deleted pod's capacity until its binding fails.
+  model: Frees it on observing the deletion.
+  recordings:
+    scenes_1.34: {"scheduler: the room of a deleted pod": [2]}
+- kubernetes: Backs off as after an error if there are no nodes.
+  model: Retries when a node appears.
+  recordings:
+    scenes_1.34: {"scheduler: no nodes": [2]}
+- kubernetes: Ignores a nominated pod's anti-affinity.
+  model: Respects it.
+  recordings:
+    scenes_1.34: {"scheduler: a nominated pod will not have it": [2]}
+- kubernetes: Retries a failed preemption before the second victim terminates.
+  model: Waits for it.
+  recordings:
+    scenes_1.34: {"scheduler: the first victim cannot be deleted": [3]}
+- kubernetes: Waits for a volume's phase to be `Available`.
+  model: Uses the volume, because manifests have no status.
+  recordings:
+    scenes_1.34: {"scheduler: a volume that is not available yet": [2]}
+    fresh/scenes: {"scheduler: a volume that is not available yet": [2]}
