@@ -262,7 +262,9 @@ def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
     if cache is None:
         return Transition(plane, (Responded(request, failure(503, GONE.message, GONE.reason)),))
     if action.webhooks is not None:
-        admission = evolve(admission, others=Recorded(action.webhooks, action.fault == TRIAL))
+        sent = (request.path, action.path.partition("?")[2], request.body)
+        recorded = Recorded(action.webhooks, action.fault == TRIAL, *sent)
+        admission = evolve(admission, others=recorded)
     if action.fault == TRIAL:
         trial = begin(serve, request, plane.clock, release_of(plane), admission)
         return Transition(plane, tried(plane.store, cache, Handled(trial, plane.mint)))

@@ -131,3 +131,10 @@ def test_the_real_scheduler_binds_a_pod():
         finally:
             scheduler.kill()
         assert pod["spec"]["nodeName"] in ("n1", "n2", "n3") and not cluster.broken
+
+
+def test_a_bare_server_has_nothing_that_a_controller_makes():
+    session = Session(with_controllers(empty_cluster(), "none"))
+    for plural in ("serviceaccounts", "configmaps", "nodes"):
+        assert read(session, f"/api/v1/{plural}")["items"] == []
+    assert send(session, "POST", PODS, POD).code == 201

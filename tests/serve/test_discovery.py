@@ -42,6 +42,8 @@ def test_each_verb_of_each_resource_is_served(version: str) -> None:
     document = build_resource_list(ROWS, version)
     assert document is not None
     for each in document["resources"]:
+        if each.get("group", "").startswith("auth"):  # tokens are not the model's; see test_tls
+            continue
         for verb in each["verbs"]:
             request = asked(version, each["name"], verb, namespaced=each["namespaced"])
             if verb == "watch":

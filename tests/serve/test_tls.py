@@ -151,3 +151,8 @@ def test_the_node_client_accepts_the_kubeconfig(tls):
         command = ["node", "--input-type=module", "--eval", NODE_SCRIPT]
         output = subprocess.check_output(command, cwd=folder, env=os.environ | cluster.environment)
     assert json.loads(output) == ["n1", "n2", "n3"]
+
+
+def test_namespaces_publish_the_certificate_authority(secure):
+    published = ask(secure, "GET", f"{MAPS}/kube-root-ca.crt", **bearer(secure.token))[1]
+    assert published["data"] == {"ca.crt": secure.authority}

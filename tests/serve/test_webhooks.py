@@ -8,6 +8,7 @@ from contextlib import closing
 
 import pytest
 
+from tests.serve.test_access import POD
 from tests.serve.webhook_server import ask, connect, patching, running_webhooks
 from wavetank.model.api.wire import freeze
 from wavetank.serve import serving, webhook_client
@@ -253,3 +254,40 @@ def test_an_admission_webhook_gets_the_version_that_it_names(bare, hooks):
     assert made["spec"] == {"replicas": 4}
     (review,) = (request for name, request in hooks.requests if name == "m")
     assert (review["kind"]["version"], review["requestKind"]["version"]) == ("v1", "v2")
+
+
+def test_a_notice_says_that_controllers_bypass_a_webhook(bare, hooks):
+    with serving(time="manual") as full:
+        for cluster in (bare, full):
+            register(cluster, "mutating", "m", hooks.serve("m", allow), "pods")
+        assert not bare.notices and "not called for the writes of built-in" in full.notices[0]
+
+
+def test_subresources_are_reviewed_as_themselves_and_not_as_their_parent(bare, hooks):
+    pods, sets = (
+        "/api/v1/namespaces/default/pods",
+        "/api/v1/namespaces/default/replicationcontrollers",
+    )
+    pod = {"metadata": {"name": "a", "labels": {"a": "b"}}, "spec": POD["spec"]}
+    ask(bare, "POST", pods, pod)
+    ask(bare, "POST", sets, {"metadata": {"name": "a"}, "spec": {"template": pod}})
+    capped = patching({"op": "replace", "path": "/spec/replicas", "value": 5})
+    register(bare, "mutating", "cap", hooks.serve("cap", lambda request: capped), "*/scale")
+    register(bare, "validating", "all", hooks.serve("all", allow), "*/*")
+    assert ask(bare, "PATCH", f"{sets}/a/scale", {"spec": {"replicas": 9}})[1]["spec"] == {
+        "replicas": 5
+    }
+    ask(bare, "POST", f"{pods}/a/binding", {"metadata": {"name": "a"}, "target": {"name": "n"}})
+    ask(bare, "POST", f"{pods}/a/eviction", {"metadata": {"name": "a"}})
+    objects = [request["object"] for name, request in hooks.requests if name == "all"]
+    assert [each["kind"] for each in objects] == ["Scale", "Binding", "Eviction"]
+    assert objects[1]["target"] == {"name": "n"}
+
+
+def test_a_denial_keeps_its_details_and_a_deletion_its_options(bare, hooks):
+    status = {"code": 422, "message": "no", "details": {"kind": "ConfigMap", "name": "a"}}
+    ask(bare, "POST", MAPS, note())
+    register(bare, "validating", "v", hooks.serve("v", lambda request: {"status": status}))
+    denied = ask(bare, "DELETE", f"{MAPS}/a", {"propagationPolicy": "Orphan"})[1]
+    assert denied["details"] == status["details"]
+    assert hooks.requests[0][1]["options"]["propagationPolicy"] == "Orphan"

@@ -24,6 +24,7 @@ from wavetank.model.apiserver.complete import OPTIONAL_PLUGINS
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call, watches_of
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.root_ca import root_ca_map
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.served_cluster import SYSTEM_NAMESPACES, complete_cluster
 from wavetank.model.worlds.served_cluster import with_namespaces as with_namespaces
@@ -277,6 +278,9 @@ def serving(
         config = complete_cluster(config, _gate_settings(feature_gates))
     config = _without_admission_plugins(config, disable_admission_plugins)
     config = with_controllers(config, controllers)
+    context, authority = server_certificate() if tls else (None, "")
+    if authority:
+        config = _with_root_ca(config, authority)
     if pace.is_real and not config.begins:
         config = evolve(config, begins=format_time(int(now())))
     chosen = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)
@@ -290,7 +294,6 @@ def serving(
     )
     if pace.works:
         session.settle()
-    context, authority = server_certificate() if tls else (None, "")
     loop = asyncio.new_event_loop()
     thread = threading.Thread(target=loop.run_forever, name="wavetank serve", daemon=True)
     thread.start()
@@ -313,6 +316,17 @@ def serving(
         loop.call_soon_threadsafe(loop.stop)
         thread.join()
         loop.close()
+
+
+def _with_root_ca(config: KubeConfig, authority: str) -> KubeConfig:
+    """Return the configuration with this certificate in each ``kube-root-ca.crt``."""
+    objects = (
+        root_ca_map(each.metadata.namespace, authority)
+        if each == root_ca_map(each.metadata.namespace, config.root_ca)
+        else each
+        for each in config.objects
+    )
+    return evolve(config, root_ca=authority, objects=tuple(objects))
 
 
 def _session_class(world: str) -> type[Session]:

@@ -6,14 +6,19 @@ name decides. Besides the controllers there are ``scheduler`` and ``kubelet``.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from attrs import evolve
 
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT
 from wavetank.model.cluster.cast import KUBELETS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
+from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER, root_ca_map
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.worlds.kube import ON_REQUEST
 from wavetank.model.worlds.served import FOR_CLIENTS
@@ -82,6 +87,12 @@ def disabled_by(selection: str) -> tuple[str, ...]:
     return tuple(name for name in names if not enabled.get(name, "*" in items))
 
 
+def _without(config: KubeConfig, made: Callable[[str], KubeObject]) -> KubeConfig:
+    """Remove the object that a controller makes in each namespace, given as a function of it."""
+    objects = (each for each in config.objects if each != made(each.metadata.namespace))
+    return evolve(config, objects=tuple(objects))
+
+
 def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
     """Return the configuration with only the selected components.
 
@@ -93,7 +104,10 @@ def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
     if BINDER.name in disabled:  # nothing would provision its volumes
         objects = tuple(each for each in config.objects if each != DEFAULT_STORAGE_CLASS)
         config = evolve(config, objects=objects)
+    if ROOT_CA_PUBLISHER.name in disabled:
+        config = _without(config, lambda space: root_ca_map(space, config.root_ca))
     if SERVICE_ACCOUNTS.name in disabled:  # as envtest does
+        config = _without(config, lambda space: ServiceAccount(ObjectMeta("default", space)))
         plugins = (*config.disabled_admission_plugins, SERVICE_ACCOUNT)
         config = evolve(config, disabled_admission_plugins=plugins)
     return evolve(config, disabled_controllers=disabled) if disabled else config

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from typing import Any
 from urllib.parse import unquote
@@ -26,7 +26,7 @@ from wavetank.model.world import Observation
 from wavetank.model.worlds.served_cluster import bootstrap_objects
 from wavetank.serve.event_recorder import EventRecorder
 from wavetank.serve.job_outputs import JobOutputs
-from wavetank.serve.unenforced import unenforced
+from wavetank.serve.unenforced import uncalled_webhooks, unenforced
 
 SYSTEM = "wavetank/system"
 """The client name of these writes. No real client's name has a slash."""
@@ -62,9 +62,10 @@ class OnDemand:
         self._events, self._outputs = EventRecorder(), JobOutputs()
         self._bootstrapped: set[tuple[str, str, str]] = set()
         self._are_events_watched = self._pods_changed = False
+        self._has_controllers = any(name.endswith("-controller") for name in plane.names)
         self.notices: list[str] = []
         for obj in plane.config.objects:
-            self._notice(unenforced(obj, None, self._rules))
+            self._notice(self._unenforced(obj, None))
 
     def observe(self, observations: Iterable[Observation], plane: ControlPlane) -> None:
         """Take note of a step's observations."""
@@ -113,7 +114,7 @@ class OnDemand:
             message
             for seen in observations
             if isinstance(seen, ApiEvent) and seen.verb != "deleted"
-            for message in unenforced(seen.obj, seen.before, self._rules)
+            for message in self._unenforced(seen.obj, seen.before)
         )
         if not new:
             return response
@@ -130,6 +131,11 @@ class OnDemand:
                     self._notice((message,))
         if self._are_events_watched:
             self._events.flush(self._write)
+
+    def _unenforced(self, obj: Any, before: Any) -> Iterator[str]:
+        yield from unenforced(obj, before, self._rules)
+        if self._has_controllers:
+            yield from uncalled_webhooks(obj)
 
     def _notice(self, messages: Iterable[str]) -> list[str]:
         new = [each for each in dict.fromkeys(messages) if each not in self.notices]

@@ -47,7 +47,7 @@ from wavetank.serve.webhook_calls import (
     WebhookCaller,
     WebhookPending,
     is_repeating,
-    warning_headers,
+    with_webhook_output,
 )
 
 HOST = "127.0.0.1"
@@ -333,7 +333,7 @@ class SessionServer:
         finally:
             self._calling -= 1
         assert isinstance(answer, ServerResponse)
-        return evolve(answer, headers=(*answer.headers, *warning_headers(replies)))
+        return with_webhook_output(answer, replies)
 
     def _alter(self, call: Call) -> Call:
         """Return a request with the responses of its webhooks, and with any injected fault."""

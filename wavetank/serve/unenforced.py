@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.structural.rules import Rules, unlooked
 from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.admission.behaviour import behaviour_in
 from wavetank.model.apiserver.admission.config import POLICY_KIND
 
 _BY_KIND = {
@@ -24,6 +26,21 @@ _BY_KIND = {
     "VolumeAttachment": "no CSI driver runs",
     "VolumeAttributesClass": "volumes are never modified",
 }
+
+
+_WRITTEN_BY_CONTROLLERS = frozenset(
+    ("*", "pods", "replicasets", "jobs", "persistentvolumeclaims", "endpoints", "endpointslices")
+)
+
+
+def uncalled_webhooks(obj: Any) -> Iterator[str]:
+    """Yield a message for each real webhook that matches what built-in controllers create."""
+    is_configuration = obj.kind.endswith("WebhookConfiguration")
+    for _, hook in items_of(obj.rest, "webhooks") if is_configuration else ():
+        name, rules = text_of(hook, "name"), items_of(hook, "rules")
+        resources = {each.partition("/")[0] for _, r in rules for each in r.get("resources") or ()}
+        if resources & _WRITTEN_BY_CONTROLLERS and not behaviour_in(obj.metadata.annotations, name):
+            yield f"Webhook {name} is not called for the writes of built-in controllers"
 
 
 def unenforced(obj: Any, before: Any, rules: Rules | None) -> Iterator[str]:

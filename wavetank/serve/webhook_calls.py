@@ -13,7 +13,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.model.api.custom import CustomResourceDefinition
-from wavetank.model.api.json_text import json_object
+from wavetank.model.api.json_text import json_object, json_text
 from wavetank.model.api.structural.reading import as_told
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
 from wavetank.model.api.wire import freeze, thaw
@@ -31,6 +31,7 @@ from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import TRIAL, Call, watches_of
 from wavetank.model.cluster.cluster import CLIENTS
 from wavetank.model.cluster.webhook_trials import WebhookNeeded
+from wavetank.serve.handler import ServerResponse
 from wavetank.serve.session import Session
 
 _CONFIGURATIONS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
@@ -145,7 +146,18 @@ def is_repeating(callout: Callout, replies: Sequence[WebhookReply]) -> bool:
     return sum(each.call == callout.calls[0][0] for each in replies) >= MAX_REPEATS
 
 
-def warning_headers(replies: Sequence[WebhookReply]) -> tuple[tuple[str, str], ...]:
+def with_webhook_output(answer: ServerResponse, replies: Sequence[WebhookReply]) -> ServerResponse:
+    """Add the webhooks' warnings to a response, and the ``details`` of a denial to its Status."""
+    content = answer.content
+    status = json_object(content.decode()) or {} if answer.code >= 400 else {}
+    for denial in (json_object(each.denial) or {} for each in replies if each.denial):
+        quoted = f"denied the request: {denial.get('message')}"
+        if denial.get("details") and status.get("message", "").endswith(quoted):
+            content = json_text(status | {"details": denial["details"]}).encode()
+    return evolve(answer, content=content, headers=(*answer.headers, *_warning_headers(replies)))
+
+
+def _warning_headers(replies: Sequence[WebhookReply]) -> tuple[tuple[str, str], ...]:
     """Return one ``Warning`` header for each distinct, printable warning of the webhooks."""
     texts = dict.fromkeys(text for each in replies for text in each.warnings if text.isprintable())
     quoted = (text.replace("\\", "\\\\").replace('"', '\\"') for text in texts)

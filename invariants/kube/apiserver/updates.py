@@ -55,8 +55,8 @@ def the_generation_counts_changes_of_the_spec(
         marked = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
         has_changed = _spec_of(was) != _spec_of(now)
         if isinstance(now, CustomResource):
-            has_changed |= was.rest != now.rest
-            if was.status != now.status:
+            has_changed |= was.rest.discard("status") != now.rest.discard("status")
+            if was.status != now.status or was.rest.get("status") != now.rest.get("status"):
                 lacking = _lacks_status_subresource(before, now)
                 has_changed |= bool(lacking) and all(lacking)
                 marked |= any(lacking)  # it depends on the version that the client wrote

@@ -177,6 +177,10 @@ def has_rule_for(hook: Rest, about: About, api_versions: tuple[str, ...]) -> boo
 
 def is_for(hook: Rest, about: About, terms: Terms) -> Part:
     """Return whether the webhook's rules and selectors match the request."""
+    if isinstance(recorded := terms.admission.others, Recorded) and _is_real(hook, terms):
+        if (requested := recorded.as_requested(about)) is None:
+            return False
+        about = requested
     if not has_rule_for(hook, about, (yield from equivalent_versions(hook, about, terms))):
         return False
     objects = [each for each in (about.obj, about.old) if each is not None]

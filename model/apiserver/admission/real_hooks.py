@@ -22,24 +22,35 @@ from wavetank.model.apiserver.admission import hooks
 from wavetank.model.apiserver.admission.about import CREATE, DELETE, About
 from wavetank.model.apiserver.admission.behaviour import Verdict
 from wavetank.model.apiserver.admission.lifecycle import definition_of
-from wavetank.model.apiserver.admission.recorded import Callout, Recorded, WebhookReply, call_out
+from wavetank.model.apiserver.admission.recorded import (
+    SCALE,
+    Callout,
+    Recorded,
+    WebhookReply,
+    call_out,
+)
 from wavetank.model.apiserver.asks import Part, read
 from wavetank.model.apiserver.json_patch import json_patch
+from wavetank.model.apiserver.options import query_of
 from wavetank.model.apiserver.reading import Unreadable, read_object
 from wavetank.model.apiserver.real_conversion import converted, row_in
 from wavetank.model.apiserver.rendering import object_data
 from wavetank.model.apiserver.requests import Response, Told
 from wavetank.model.apiserver.routes import Route
+from wavetank.model.apiserver.scaling import scale_data, with_replicas
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.unpatchable import Unpatchable
 from wavetank.model.evolve import evolve
+
+_SCALE_KIND = {"group": "autoscaling", "version": "v1", "kind": "Scale"}
+_OPTIONS = ("fieldManager", "fieldValidation", "propagationPolicy")
 
 
 def called(hook: Rest, about: About, terms: Terms, phase: str) -> Part:
     """Call a matching webhook. Return the object with its patch applied, or a rejection."""
     recorded = terms.admission.others
     assert isinstance(recorded, Recorded)
-    name = text_of(hook, "name")
+    name, about = text_of(hook, "name"), recorded.as_requested(about) or about
     stored = None if about.old is None else (yield from read(store_key_of(about.old)))
     revision = 0 if stored is None else stored.mod_revision
     subject = about.subject.kind + (f" {key_of(about.old)}" if about.old else "")
@@ -49,6 +60,7 @@ def called(hook: Rest, about: About, terms: Terms, phase: str) -> Part:
     seen = yield from _in_version(about, version, recorded, call)
     if recorded.missing((call,)):
         request = _request(seen, terms, version, versions[0], revision)
+        request |= _as_sent(about, terms, recorded)
         yield from call_out(Callout(phase, hook, freeze(request), (call,)))
     (reply,) = recorded.replies_to((call,))
     if reply.failure and text_of(hook, "failurePolicy") != "Ignore":
@@ -71,7 +83,8 @@ def called(hook: Rest, about: About, terms: Terms, phase: str) -> Part:
 
 def _in_version(about: About, version: str, recorded: Recorded, call: tuple[str, int]) -> Part:
     """Return the attributes with custom resources converted to another version of their kind."""
-    if not isinstance(about.subject, CustomResource) or about.row.api_version == version:
+    is_custom = isinstance(about.subject, CustomResource) and about.subresource != SCALE
+    if not is_custom or about.row.api_version == version:
         return about
     definition = yield from definition_of(about.row)
     row = row_in(definition, version.rpartition("/")[2])
@@ -85,6 +98,8 @@ def _in_version(about: About, version: str, recorded: Recorded, call: tuple[str,
 
 
 def _data(obj: Any, about: About, terms: Terms, version: str, revision: int) -> dict[str, Any]:
+    if about.subresource == SCALE:
+        return scale_data(obj, revision, about.row.schema)
     return object_data(obj, revision, version, terms.release, about.row.schema)
 
 
@@ -99,6 +114,8 @@ def _request(
             group, _, number = api_version.rpartition("/")
             is_posted = field == "kind" and about.subresource in hooks.POSTED
             request[key] = base if is_posted else {**base, "group": group, "version": number}
+    if about.subresource == SCALE:
+        request["kind"] = request["requestKind"] = _SCALE_KIND
     if about.subresource:
         request["requestSubResource"] = about.subresource
     if about.subject.kind == "Namespace":
@@ -108,15 +125,34 @@ def _request(
             request[field] = _data(obj, about, terms, version, revision)
     user = terms.user or evolve(ADMINISTRATOR, groups=(*ADMINISTRATOR.groups, AUTHENTICATED))
     request["userInfo"] = {"username": user.name, "groups": list(user.groups)}
-    options = {"kind": f"{about.operation.title()}Options", "apiVersion": "meta.k8s.io/v1"}
-    request["options"] = {**options, "dryRun": ["All"]} if terms.dry_run else options
     return {key: value for key, value in request.items() if value != ""}
+
+
+def _as_sent(about: About, terms: Terms, recorded: Recorded) -> dict[str, Any]:
+    """Return the fields of the review that repeat the request: options, and a posted object."""
+    query, body = query_of(recorded.query), json_object(recorded.body) or {}
+    options: dict[str, Any] = {key: query[key] for key in _OPTIONS if key in query}
+    if query.get("gracePeriodSeconds", "").isdecimal() and len(query["gracePeriodSeconds"]) < 19:
+        options["gracePeriodSeconds"] = int(query["gracePeriodSeconds"])
+    options |= body if about.operation == DELETE else {}
+    options |= {"dryRun": ["All"]} if terms.dry_run else {}
+    head = {"kind": f"{about.operation.title()}Options", "apiVersion": "meta.k8s.io/v1"}
+    if about.subresource not in hooks.POSTED:
+        return {"options": options | head}
+    posted = dict(hooks.review_of(about, terms.dry_run))["object"]
+    metadata = body.get("metadata", {}) | {"namespace": about.subject.metadata.namespace}
+    return {"options": options | head, "object": body | posted | {"metadata": metadata}}
 
 
 def _patched(about: About, terms: Terms, version: str, revision: int, reply: WebhookReply) -> Any:
     """Apply the patch to the object as the webhook saw it; return the object or an error."""
     try:
         data = json_patch(_data(about.obj, about, terms, version, revision), json_value(reply.body))
+        if about.subresource == SCALE:
+            replicas = within(freeze(data), "spec").get("replicas", 0)
+            if type(replicas) is not int:
+                raise Unreadable("spec.replicas: expected a whole number")
+            return with_replicas(about.obj, replicas, about.row.schema)
         obj, _ = read_object(data, Route(about.row, version), "Ignore")
     except (Unpatchable, Undecodable, Unreadable, ValueError) as error:
         return hooks.internal_error(str(error))

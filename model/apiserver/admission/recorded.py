@@ -10,11 +10,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from wavetank.model.api.wire import Json, Rest
+from wavetank.model.apiserver.admission.about import DELETE, About
 from wavetank.model.apiserver.admission.behaviour import Unanswered, Verdict
 from wavetank.model.apiserver.asks import Part
+from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 MUTATE, REINVOKE, VALIDATE, CONVERT = "mutate", "reinvoke", "validate", "convert"
+SCALE = "scale"
 
 
 @frozen
@@ -62,11 +66,26 @@ class Callout:
 class Recorded:
     """The behaviour of webhooks that are real: their ``replies`` to one request.
 
-    ``is_trial``: a missing reply stops the handler with a :class:`Callout`.
+    - ``is_trial``: a missing reply stops the handler with a :class:`Callout`.
+    - ``path``, ``query``, ``body``: the HTTP request, parts of which a review repeats.
     """
 
     replies: tuple[WebhookReply, ...] = ()
     is_trial: bool = False
+    path: str = ""
+    query: str = ""
+    body: str = ""
+
+    def as_requested(self, about: About) -> About | None:
+        """Return the attributes that webhooks see, or None for a step that they do not see.
+
+        A write to ``scale`` updates its parent, and an eviction deletes its pod, without a review.
+        """
+        place = take_apart(self.path)
+        subresource = "".join(place.within[2:3]) if place else ""
+        if subresource == "eviction" and about.operation == DELETE:
+            return None
+        return evolve(about, subresource=SCALE) if subresource == SCALE else about
 
     def answer(self, review: Json) -> Verdict | Unanswered:
         """Allow the review. Callers that know of real webhooks use :meth:`replies_to` instead."""
