@@ -11,11 +11,11 @@ from tests.serve.api_client import Client, path_of, pod_spec, workload_spec
 from tests.support.real_programs import program
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest
+from wavetank.runs.run import state_digests
 from wavetank.serve.cluster import load_cluster_config, serving
 from wavetank.serve.recorded_session import requests_of
 from wavetank.serve.replicated import ReplicatedSession
 from wavetank.support.errors import BadInput
-from wavetank.runs.run import state_digests
 from wavetank.traces.trace_file import dump_trace, load_trace
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}

@@ -118,12 +118,17 @@ class StorageObjects:
         )
 
     def reserved_for(self, claim: Any) -> list[Any]:
-        """Return the usable volumes whose claimRef names the claim."""
+        """Return the usable volumes whose claimRef names the claim.
+
+        Access modes are ignored only if the claim names the volume in turn.
+        """
         names = (key_of(claim), ""), (key_of(claim), claim.metadata.uid)
         return [
             each
             for each in self._eligible(claim)
-            if claim_reference(each) in names and _is_large_enough(each, claim)
+            if claim_reference(each) in names
+            and _is_large_enough(each, claim)
+            and (access_modes(claim) <= access_modes(each) or claim.spec.rest.get("volumeName"))
         ]
 
     def candidates(self, claim: Any, node: Node | None = None) -> list[Any]:
