@@ -6,7 +6,12 @@ from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler import scoring, tally
 from wavetank.model.scheduler.decision import decide
-from wavetank.model.scheduler.snapshot import take_snapshot, with_assumed
+from wavetank.model.scheduler.snapshot import (
+    counted_requests,
+    incoming_requests,
+    take_snapshot,
+    with_assumed,
+)
 
 NODES = [example_node(name, "a") for name in ("n1", "n2", "n3")]
 
@@ -37,3 +42,14 @@ def test_kept_scores_choose_the_same_nodes_as_fresh_ones(monkeypatch):
     monkeypatch.setattr(scoring, "kept", lambda of_nodes, *arguments: of_nodes(*arguments))
     assert with_memory == place_all()
     assert len(set(with_memory)) > tally.MANY_NODES
+
+
+def test_pod_level_requests_count_on_a_node_but_not_for_the_incoming_pod():
+    containers = (
+        Container("a", "web:1", resources=ResourceRequirements(FrozenMap({"memory": 2**20}))),
+        Container("b", "web:1"),
+    )
+    whole = ResourceRequirements(FrozenMap({"cpu": 3000}))
+    pod = Pod(ObjectMeta("web"), PodSpec(containers, resources=whole))
+    assert dict(counted_requests(pod)) == {"pods": 1, "cpu": 3000, "memory": 2**20}
+    assert dict(incoming_requests(pod)) == {"pods": 1, "cpu": 200, "memory": 201 * 2**20}
