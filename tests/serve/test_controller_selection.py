@@ -138,3 +138,27 @@ def test_a_bare_server_has_nothing_that_a_controller_makes():
     for plural in ("serviceaccounts", "configmaps", "nodes"):
         assert read(session, f"/api/v1/{plural}")["items"] == []
     assert send(session, "POST", PODS, POD).code == 201
+
+
+def test_a_real_scheduler_may_release_its_lease():
+    session = Session(with_controllers(empty_cluster(), "*,-scheduler"))
+    path = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
+    lease = {"metadata": {"name": "kube-scheduler"}, "spec": {"holderIdentity": "host_1"}}
+    send(session, "POST", path, lease, user_agent="kube-scheduler/v1.34.3")
+    headers = {"user_agent": "kube-scheduler", "content_type": "application/merge-patch+json"}
+    release = {"spec": {"holderIdentity": ""}}
+    assert send(session, "PATCH", f"{path}/kube-scheduler", release, **headers).code == 200
+    assert not session.broken
+
+
+def test_an_empty_status_is_no_change_of_the_spec():
+    session, names = Session(empty_cluster()), {"kind": "Site", "plural": "sites"}
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": schema}
+    spec = {"group": "a.io", "scope": "Cluster", "names": names}
+    spec["versions"] = [{**version, "subresources": {"status": {}}}]
+    definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+    send(session, "POST", definitions, {"metadata": {"name": "sites.a.io"}, "spec": spec})
+    site = json.loads(send(session, "POST", "/apis/a.io/v1/sites", POD).content)
+    assert send(session, "PUT", "/apis/a.io/v1/sites/p/status", site | {"status": {}}).code == 200
+    assert not session.broken

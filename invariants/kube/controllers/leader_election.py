@@ -170,6 +170,7 @@ def a_held_lease_is_respected(
     if now == was:
         return last
     is_candidate = seen.key == f"{LEADER_LEASES}/{component_of(ProcessName(seen.by))}"
+    is_candidate &= not hasattr(seen.request, "method")  # a real client's identity is unknown
     if is_candidate and was and seen.before and seen.before.spec == was and was.holder_identity:
         if not now.holder_identity:
             if was.holder_identity.rpartition("_")[0] != seen.by:
