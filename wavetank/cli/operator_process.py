@@ -171,15 +171,21 @@ def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int
     )
     with logged_status(f"{hunt.runner.name}: starting") as show:
         hunt.on_run = lambda _: show(f"{hunt.runner.name}: {format_count(hunt.runs, 'run')}")
-        outcome = hunt.repeat(plan, trace.invariant)
-    count = hunt.repetitions[trace.invariant, plan]
+        name, outcome = trace.invariant, hunt.repeat(plan, trace.invariant)
+        if outcome is None and hunt.other_violations:
+            name = min(hunt.other_violations)
+            outcome = hunt.repeat(plan, name)
+    count = hunt.repetitions[name, plan]
     if outcome is not None:
         print_timeline(outcome.tank.story)
-        print_violation(trace.invariant, outcome.tank.evidence(trace.invariant))
-        print_result(f"{path}: {trace.invariant} is violated in {count} runs")
+        print_violation(name, outcome.tank.evidence(name))
+        print_result(f"{path}: {name} is violated in {count} runs")
         return 1
     if hunt.undecided:
         print_result(f"{path}: undecided: the operator did not become idle in time")
+        return 3
+    if hunt.other_violations:
+        print_result(f"{path}: undecided: {name} was violated, but not when the run was repeated")
         return 3
     print_result(f"{path}: {trace.invariant} holds now, in {count.runs} runs")
     return 0

@@ -110,6 +110,30 @@ def test_a_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
     assert (hunt.runs, hunt.undecided) == (2, 0)
 
 
+def test_runs_wait_for_an_operator_that_polls(tmp_path):
+    source = """
+    while True:
+        if request("GET", queues.QUEUES)["items"]:
+            create("first")
+        time.sleep(0.6)
+    """
+    hunt = hunt_for(tmp_path, source, patience=5)
+    after_creation(hunt)
+    assert after_creation(hunt, KILL).oddities == (KILL,)
+
+
+def test_an_operator_that_never_stops_writing_does_not_converge(tmp_path, monkeypatch):
+    monkeypatch.setattr("wavetank.operators.simulation.MAX_EXCHANGES", 400)
+    source = """
+    def reconcile(queue):
+        queue["metadata"]["annotations"] = {"seen": str(time.time())}
+        request("PUT", "/apis/example.com/v1/namespaces/default/queues/orders", queue)
+    """
+    hunt = hunt_for(tmp_path, source)
+    outcome = hunt.oracle.fault_free(OperatorPlan(0, hunt.user.scenarios()[0].operations))
+    assert outcome.tank.broken == ("the_operator_comes_to_rest",)
+
+
 def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path):
     source = """
     def reconcile(queue):

@@ -72,6 +72,7 @@ class ProcessHunt(OperatorHunt):
     - ``max_runs``: the number of runs after which the search stops.
     - ``on_run``: called before each run, with what the hunt is doing.
     - ``repetitions``: for each counterexample, by invariant and plan, how often it repeated.
+    - ``other_violations``: the invariants that a repetition violated besides the expected one.
     - ``unrepeated``: the violations that were not reported because they did not repeat.
     """
 
@@ -97,6 +98,7 @@ class ProcessHunt(OperatorHunt):
         self.oracle, self.max_runs = self._oracle, max_runs
         self.on_run: Callable[[str], None] = lambda phase: None
         self.repetitions: dict[tuple[str, OperatorPlan], Repetitions] = {}
+        self.other_violations: set[str] = set()
         self.unrepeated: list[str] = []
         self._phase = "searching"
         self._widened: set[Operations] = set()
@@ -213,6 +215,7 @@ class ProcessHunt(OperatorHunt):
                     symptoms is None or bool(symptoms & symptoms_of(outcome, name))
                 )
                 self.undecided += not (is_decided or is_violated)
+                self.other_violations |= set(outcome.tank.broken) - {name}
                 last = outcome if is_violated else last
                 count = Repetitions(count.violated + is_violated, count.runs + 1)
                 self.repetitions[name, plan] = count

@@ -97,7 +97,7 @@ class ProcessSimulation(OperatorSimulation):
     - ``process``: the operator.
     - ``exits``: one reason, with the end of the log, for each time it exited on its own.
     - ``has_connected``: whether it has ever requested a resource.
-    - ``longest_pause``: the longest idle time after which it still wrote.
+    - ``longest_pause``: the longest idle time after which it still wrote, or polled.
     """
 
     def __init__(
@@ -114,7 +114,7 @@ class ProcessSimulation(OperatorSimulation):
         self.waiting = waiting
         self.exits: list[str] = []
         self.has_connected = self._is_ready = self._is_hot_loop = False
-        self.longest_pause = self._idle = 0.0
+        self.longest_pause = self._pause = self._idle = self._idle_at_request = 0.0
         self._activity = self._late_exits = self._status_steps = 0
         self._revision = self.session.plane.store.revision
         self._repeated: set[str] = set()
@@ -274,7 +274,7 @@ class ProcessSimulation(OperatorSimulation):
     # -- What counts as activity ------------------------------------------------------------------
 
     def _note_activity(self) -> None:
-        self._idle = 0.0
+        self._idle = self._idle_at_request = 0.0
         self._activity += 1
 
     def _note_changes(self) -> None:
@@ -282,16 +282,18 @@ class ProcessSimulation(OperatorSimulation):
         self._revision = store.revision
         if any(each.current.value.kind not in IGNORED_KINDS for each in store.events_after(known)):
             self._repeated.clear()
-            self._status_steps = 0
+            self._status_steps, self._pause = 0, 0.0
             self._note_activity()
 
     def respond(
         self, request: IncomingRequest
     ) -> tuple[ServerResponse | WatchStream, InjectedFault | None]:
         """Handle a request. Polling, lease renewals and periodic status updates are no activity."""
-        pause, writes, events = self._idle, len(self.writes), self.fate.counts.total()
         self._note_changes()
-        before = self.session.plane
+        before, writes, events = self.session.plane, len(self.writes), self.fate.counts.total()
+        pause = self._pause = max(self._pause, self._idle)
+        if not self._timeouts:  # an operator without watches notices a change at its next poll
+            self.longest_pause = max(self.longest_pause, self._idle - self._idle_at_request)
         answer, fault = super().respond(_with_json_body(request))
         shape = request_shape(request.method, request.target)
         if self.fate.counts.total() > events:
@@ -313,6 +315,7 @@ class ProcessSimulation(OperatorSimulation):
         if shape not in self._repeated or fault is not None:
             self._repeated.add(shape)
             self._note_activity()
+        self._idle_at_request = self._idle
         if fault is not None and fault.what == "slow":
             self.agenda.after(fault.seconds + NETWORK_LATENCY_S, self._note_activity)
         if isinstance(answer, WatchStream):
