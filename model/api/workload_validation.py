@@ -201,7 +201,6 @@ def _fixed(spec: StatefulSetSpec) -> StatefulSetSpec:
         service_name=spec.service_name,
         pod_management_policy=spec.pod_management_policy,
         volume_claim_templates=spec.volume_claim_templates,
-        rest=spec.rest,
     )
 
 

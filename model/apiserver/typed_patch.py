@@ -15,6 +15,7 @@ from typing import Any
 
 import attrs
 
+from wavetank.model.api.codec import without_stale_spellings
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.objects import encode_object
@@ -177,9 +178,10 @@ def _rebased(stored: Any, unpatched: Any, new: Any) -> Any:
     versions = (stored, unpatched, new)
     if all(isinstance(each, FrozenMap) for each in versions):
         keys = sorted({*stored, *new})
-        merged = {key: _rebased(*(each.get(key, _MISSING) for each in versions)) for key in keys}
-        return FrozenMap({key: value for key, value in merged.items() if value is not _MISSING})
+        items = {key: _rebased(*(each.get(key, _MISSING) for each in versions)) for key in keys}
+        return FrozenMap({key: value for key, value in items.items() if value is not _MISSING})
     if not attrs.has(type(new)) or not type(stored) is type(unpatched) is type(new):
         return new
     names = (each.name for each in attrs.fields(type(new)) if each.init)
-    return evolve(new, **{n: _rebased(*(getattr(each, n) for each in versions)) for n in names})
+    merged = evolve(new, **{n: _rebased(*(getattr(each, n) for each in versions)) for n in names})
+    return without_stale_spellings(merged)

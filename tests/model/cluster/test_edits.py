@@ -7,16 +7,19 @@ import pytest
 from attrs import evolve
 
 from tests.model.worlds.contract.test_contract import all_of
+from wavetank.generation.clusters import build_cluster
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.cluster.users import Apply
+from wavetank.model.cluster.work import Send
 from wavetank.model.digest import digest
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.fair_round import fair_round
@@ -218,3 +221,20 @@ def test_an_apply_creates_a_missing_object(how):
 def test_a_malformed_edit_is_refused(make, message):
     with pytest.raises(ValueError, match=message):
         make()
+
+
+@pytest.mark.parametrize("how", ["update", "merge", "apply"])
+def test_a_field_that_was_spelled_as_zero_can_change(how):
+    recipe = {"subject": "stateful_set", "plane.applyWith": how}
+    config = build_cluster(recipe).config
+    old = next(each for each in config.objects if each.kind == "StatefulSet")
+    zero = evolve(old.spec, min_ready_seconds=0, rest=FrozenMap({"minReadySeconds": 0}))
+    ten = evolve(old.spec, min_ready_seconds=10, rest=FrozenMap())
+    plane = KUBE.start(
+        evolve(config, objects=(evolve(old, spec=zero),), edits=(evolve(old, spec=ten),))
+    )
+    plane = KUBE.step(plane, Apply("StatefulSet default/web#2")).world
+    while plane.processes[KUBECTL].running:
+        plane = KUBE.step(plane, Send(KUBECTL)).world
+    spec = plane.object("StatefulSet", "default/web").spec
+    assert (spec.min_ready_seconds, spec.rest) == (10, FrozenMap())
