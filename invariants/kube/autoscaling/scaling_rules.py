@@ -20,6 +20,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete, Get, Patch, Update
@@ -142,18 +143,21 @@ def scaled_on_other_pods(
 ) -> bool:
     """Whether the last scaling counted other pods than the target's replicas, all of them ready.
 
-    So does one that applies an earlier recommendation, or follows a pod's first CPU sample.
+    So does one that applies an earlier recommendation, follows a pod's first CPU sample, or read
+    the target before its last change.
     """
     request = _scale_request(seen)
     if request is None:
         return found
     (scaler, target), now = request, seen.view.now
-    stored, current = before.object(target.kind, key_of(target)), scaler.status.current_replicas
+    stored = before.store.keys.get(store_key(target.kind, key_of(target)))
+    current = scaler.status.current_replicas
     pods = _selected_pods(target, seen.view.list(Pod, scaler.metadata.namespace))
     earlier = getattr(seen.memory.get(scaler.metadata.uid), "recommended", ())
     return (
         stored is None
-        or not stored.spec.replicas == len(pods) == current
+        or stored.mod_revision != getattr(seen.request, "resource_version", None)
+        or not stored.value.spec.replicas == len(pods) == current
         or any(is_deleting(pod) or not has_been_ready_for(pod, FIRST_SAMPLE, now) for pod in pods)
         or any(count >= target.spec.replicas for count, _ in earlier)
     )

@@ -39,7 +39,10 @@ def resizes_complete_or_are_pending(plane: ControlPlane) -> Iterator[str]:
         sandbox = None if machine is None else machine.pods.get(pod.metadata.uid)
         if machine is None or sandbox is None or sandbox.state != "running":
             continue
-        expected, reason = _expected_reason(machine, pod), pending_resize_reason(pod)
+        desired = requests_of(pod.spec)
+        is_resized = any(desired.get(n, 0) != sandbox.requests.get(n, 0) for n in RESIZABLE)
+        reason = pending_resize_reason(pod)
+        expected = _expected_reason(machine, pod) if is_resized or reason else ""
         if reason != expected:
             yield (
                 f"pod {key_of(pod)} has PodResizePending reason {reason or 'none'}; expected "
@@ -50,7 +53,7 @@ def resizes_complete_or_are_pending(plane: ControlPlane) -> Iterator[str]:
             held = sandbox.requests.get(name, 0)
             if listed.get(name, 0) != held:
                 yield f"the status of pod {key_of(pod)} does not list the {name} that it holds"
-            if not expected and requests_of(pod.spec).get(name, 0) != held:
+            if not expected and desired.get(name, 0) != held:
                 yield f"pod {key_of(pod)} is not resized to its {name} request, although it fits"
 
 

@@ -451,9 +451,12 @@ def preemption_keeps_within_budgets(nothing: None, seen: MakesRoom) -> Generator
 
 @frozen
 class Preemptors:
-    """What each preemptor's last decision ``relied_on``, and the keys of those ``overtaken``."""
+    """What each preemptor's last decision ``relied_on``, and the keys of those ``overtaken``.
 
-    relied_on: FrozenMap[str, Hashable] = FrozenMap()
+    With the premises of a decision go the keys of the pods that were on its node then.
+    """
+
+    relied_on: FrozenMap[str, tuple[Hashable, frozenset[str]]] = FrozenMap()
     overtaken: frozenset[str] = frozenset()
 
     def __contains__(self, key: object) -> bool:
@@ -491,20 +494,23 @@ def a_preemption_was_overtaken(
     """The preemptors whose room a nomination did not protect between two of their preemptions.
 
     It does not protect against other schedulers, higher priorities, changes to nodes, or faults.
+    Nor against pods that were already there: a lagging cache can still show earlier victims.
     """
     pod = seen.view.get(Pod, seen.pod)
     if pod is None or seen.pod in known:
         return known
     attempt, last = Attempt(seen.view, seen.memory, pod), known.relied_on.get(seen.pod)
     if last is not None and (
-        last != _preemption_premises(attempt, seen.node, ())
+        last[0] != _preemption_premises(attempt, seen.node, ())
+        or last[1].issuperset(seen.victims)
         or not attempt.is_certain(seen.node)
         or after.config.controller_replicas > 1
         or was_fault_injected(after, "crash process", "refuse write", "lose answer")
     ):
         return Preemptors(known.relied_on.discard(seen.pod), known.overtaken | {seen.pod})
     premises = _preemption_premises(attempt, seen.node, seen.victims)
-    return Preemptors(known.relied_on.set(seen.pod, premises), known.overtaken)
+    present = frozenset(key_of(each) for each, on in attempt.placed if on == seen.node)
+    return Preemptors(known.relied_on.set(seen.pod, (premises, present)), known.overtaken)
 
 
 @history(

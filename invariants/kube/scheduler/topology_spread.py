@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.filters import MAX_SKEW_EXCEEDED
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
-from wavetank.invariants.kube.oracle.stale_snapshots import is_informed_binding
+from wavetank.invariants.kube.oracle.stale_snapshots import is_informed_binding, node_facts
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.scheduler.placement import find_conflict
 from wavetank.invariants.kube.scheduler.preemption import LOOP_THRESHOLD
@@ -87,16 +87,22 @@ def _leaves_counts_unchanged(seen: ApiEvent) -> bool:
 
 @trigger(
     "kube",
-    sees=(ApiEvent,),
+    sees=(ApiEvent, Asked),
+    by=("descheduler",),
     of=(Pod.kind, Node.kind),
     initially=lambda plane: bool(_violated_spreads(plane)),
 )
-def skew_arose_unchecked(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def skew_arose_unchecked(
+    before: ControlPlane, seen: ApiEvent | Asked, after: ControlPlane
+) -> Fired:
     """A maxSkew is exceeded through a change that the scheduler does not check against it.
 
     That is any change to pods or nodes, except the binding of a pod that has the constraint as a
-    hard one, by a scheduler whose snapshot is current.
+    hard one, by a scheduler whose snapshot is current. A descheduler with outdated nodes in its
+    cache can also see a skew that the stored state never had.
     """
+    if isinstance(seen, Asked):
+        return node_facts(seen.view.list(Node)) != node_facts(before.objects(Node.kind))
     if _leaves_counts_unchanged(seen) or not (violated := _violated_spreads(after)):
         return False
     new = violated.keys() - _violated_spreads(before).keys()
@@ -178,10 +184,14 @@ def pods_are_spread_after_evictions(plane: ControlPlane, is_relevant: bool = Tru
         yield from _find_lasting_skew(plane, is_rolled_out=False)
 
 
+def _hard_constraints(pod: Pod) -> list[TopologySpreadConstraint]:
+    spreads = pod.spec.topology_spread_constraints
+    return [each for each in spreads if each.when_unsatisfiable == "DoNotSchedule"]
+
+
 def _with_unsatisfiable_spread(pods: Iterable[Pod]) -> Iterator[str]:
     for pod in pods:
-        spreads = pod.spec.topology_spread_constraints
-        hard = [each for each in spreads if each.when_unsatisfiable == "DoNotSchedule"]
+        hard = _hard_constraints(pod)
         if len(hard) > 1 or any(e.min_domains or e.node_taints_policy == "Honor" for e in hard):
             yield pod.metadata.uid
 
@@ -216,7 +226,7 @@ def spreading_leaves_a_node(plane: ControlPlane) -> Iterator[str]:
     for pod in plane.objects(Pod.kind):
         if not pod.spec.topology_spread_constraints or not needs_scheduling(pod):
             continue
-        keys = {each.topology_key for each in pod.spec.topology_spread_constraints}
+        keys = {each.topology_key for each in _hard_constraints(pod)}
         nodes = (n.metadata for n in plane.objects(Node.kind) if keys <= set(n.metadata.labels))
         if {find_conflict(plane, pod, node.name) for node in nodes} == {MAX_SKEW_EXCEEDED}:
             yield about(
