@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from wavetank.generation.choices import Choices
-from wavetank.generation.draft import Draft
+from wavetank.generation.draft import Draft, identity
+from wavetank.model.cluster.edits import ObjectPatch
+
+SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
 
 def add_control_plane(choices: Choices, draft: Draft) -> None:
@@ -16,3 +19,9 @@ def add_control_plane(choices: Choices, draft: Draft) -> None:
         "apply_with": choices.pick("applyWith", "update", "update", "merge", "strategic", "apply"),
     }
     draft.settings = settings | draft.settings
+    workloads = [identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS]
+    if workloads and (type := choices.pick("scaleWith", *("",) * 6, "merge", "apply")):
+        for kind, namespace, name in workloads:
+            bodies = ({"spec": {"replicas": count}} for count in (1, 3))
+            key = f"{namespace}/{name}"
+            draft.extend("patches", *(ObjectPatch(kind, key, e, type, "scale") for e in bodies))
