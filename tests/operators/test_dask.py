@@ -33,14 +33,20 @@ def hunt():
 
 
 @slow
-def test_the_first_finding_is_a_running_cluster_without_workers(hunt):
-    """https://github.com/dask/dask-kubernetes/issues/976"""
-    result = hunt.go(Budget(steps=20_000), 0)
+def test_the_first_two_findings_are_its_known_bugs(hunt):
+    """Issues 976 and 968 of https://github.com/dask/dask-kubernetes."""
+    result = hunt.go(Budget(steps=20_000), 0, findings=2)
     assert (result.differs, result.undecided) == ("", 0)
-    assert [(each.what, each.where.rpartition("/")[2]) for each in result.found.plan.oddities] == [
-        ("unavailable", "daskworkergroups")
+    no_workers, pending = result.counterexamples
+    faults = [
+        [(each.what, each.where.rpartition("/")[2]) for each in found.plan.oddities]
+        for found in result.counterexamples
     ]
-    assert result.found.trace.evidence[0] == (
+    assert faults == [[("unavailable", "daskworkergroups")], [("killed", "services")]]
+    assert no_workers.trace.evidence[0] == (
         "DaskWorkerGroup default/simple-default is missing, but exists in a fault-free run"
     )
-    assert any('status.phase = "Running"' in line for line in story_of(result.found.outcome))
+    assert any('status.phase = "Running"' in line for line in story_of(no_workers.outcome))
+    assert pending.trace.evidence == (
+        "DaskCluster default/simple: status.phase is 'Pending' instead of 'Running'",
+    )

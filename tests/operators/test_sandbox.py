@@ -139,3 +139,25 @@ def test_a_script_that_serves_metrics_and_expects_to_be_in_a_pod_runs(tmp_path):
     """
     outcome = after_creation(hunt_for(tmp_path, source))
     assert (result_of(outcome), outcome.tank.refused) == ("default", {})
+
+
+def test_a_library_is_imported_once_with_the_environment_that_the_operator_set(
+    tmp_path, monkeypatch
+):
+    libraries = tmp_path / "site-packages"
+    libraries.mkdir()
+    (libraries / "tuned.py").write_text("import os\nMODE, PID = os.environ['MODE'], os.getpid()")
+    monkeypatch.setenv("PYTHONPATH", str(libraries), prepend=os.pathsep)
+    source = """
+import os
+
+assert "MODE" not in os.environ
+os.environ["MODE"] = "fast"
+import tuned
+
+def probe():
+    return [tuned.MODE, tuned.PID == os.getppid()]
+"""
+    hunt = hunt_for(tmp_path, source + PUBLISH)
+    assert result_of(after_creation(hunt)) == ("fast", False)
+    assert result_of(after_creation(hunt, on_write("no request", "lost"))) == ("fast", True)

@@ -16,12 +16,13 @@ from tests.operators.support import (
 from wavetank.cli import main
 from wavetank.hunts.budget import Budget
 from wavetank.model.api.objects import decode_object
-from wavetank.operators.plan import OperatorPlan
+from wavetank.operators.plan import OperatorPlan, attach_plan
 from wavetank.operators.script import read_script
 from wavetank.operators.spec_edits import spec_edits
 from wavetank.operators.user_operations import GeneratedUser
 from wavetank.serve.cluster import load_cluster_config
 from wavetank.serve.fault_schedule import WRITES, enumerate_single_faults
+from wavetank.serve.session import Session
 from wavetank.support.errors import BadInput
 
 
@@ -142,3 +143,12 @@ def test_a_resource_that_another_names_comes_first_and_is_not_deleted_at_random(
         words = [each.words for each in user.random_operations(seed)]
         assert words[0] == "creates Website default/z"
         assert "deletes Website default/z" not in words
+
+
+def test_the_secrets_of_a_script_are_not_saved(tmp_path):
+    secret = "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {key: hunter2}}"
+    (tmp_path / "script.yaml").write_text(f"- create: {secret}")
+    config = load_cluster_config([])
+    plan = OperatorPlan(0, read_script(tmp_path / "script.yaml", config).operations)
+    trace = attach_plan(Session(config).trace(), plan, "operator.py")
+    assert "stringData" in trace.made_by["plan"] and "hunter2" not in trace.made_by["plan"]

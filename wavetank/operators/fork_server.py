@@ -20,6 +20,7 @@ import wavetank
 from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.sandbox.channel import Channel
+from wavetank.operators.sandbox.libraries import Imports
 from wavetank.operators.sandbox.network import HOST, PORT
 from wavetank.serve.cluster import build_kubeconfig
 from wavetank.support.errors import BadInput
@@ -52,7 +53,7 @@ class ForkServer:
         if not hasattr(os, "fork"):
             raise BadInput("--operator needs fork(), which this system lacks; use Linux or macOS")
         self._name = program.name
-        self.libraries: list[str] = []
+        self.libraries: list[Imports] = []
         folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
         kubeconfig, namespace = folder / "kubeconfig", folder / "namespace"
         kubeconfig.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), "utf-8")

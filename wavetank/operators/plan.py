@@ -11,9 +11,12 @@ from typing import Any
 from attrs import asdict, evolve, frozen
 
 from wavetank.model.api.json_text import json_object, json_text
+from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.operators import USER
 from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.fault_schedule import InjectedFault
 from wavetank.support.errors import BadInput
+from wavetank.traces.secrets import Redactor
 from wavetank.traces.trace import Trace
 
 
@@ -32,7 +35,14 @@ class OperatorPlan:
 
 
 def attach_plan(trace: Trace, plan: OperatorPlan, operator: str) -> Trace:
-    """Return the trace with the plan stored in it."""
+    """Return the trace with the plan stored in it, without the values of Secrets."""
+    redactor = Redactor()
+    redactor.config(trace.config)  # so that new values get other placeholders than initial ones
+    operations = (
+        evolve(each, body=redactor.call(Call(USER, each.method, each.path, body=each.body)).body)
+        for each in plan.errands
+    )
+    plan = evolve(plan, errands=tuple(operations))
     made_by = {**trace.made_by, "operator": operator, "plan": json_text(asdict(plan))}
     return evolve(trace, made_by=made_by, driver="operator", seed=plan.seed)
 

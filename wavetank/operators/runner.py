@@ -125,7 +125,7 @@ class _Supervisor:
         if now > agenda.now:
             agenda.go_on(now)
         for report in reports:
-            self._handle(*report)
+            self._handle(report)
         while tank.is_up and not tank.is_over:
             if agenda.next_due > agenda.now and (self._deliveries or agenda.now >= deadline):
                 deliveries, self._deliveries = self._deliveries, []
@@ -134,8 +134,8 @@ class _Supervisor:
             agenda.go_on(None if deadline == inf else deadline)
         self._server.channel.send()
 
-    def _handle(self, kind: str, *values: Any) -> None:
-        match kind, *values:
+    def _handle(self, report: Any) -> None:
+        match report:
             case "data", number, data:
                 self._receive(number, data)
             case "close", number if number in self._connections:
@@ -149,8 +149,8 @@ class _Supervisor:
                     self._tank.tell(f"the operator logs an error: {message}")
             case "refused", attempt:
                 self._tank.note_refusal(attempt)
-            case "imported", names:
-                self._server.libraries += names
+            case "imported", batches:
+                self._server.libraries += batches
             case "invalid", reason if not self._tank.fate.struck:
                 raise BadInput(reason)
             case "invalid" | "exit", reason:

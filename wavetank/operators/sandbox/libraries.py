@@ -13,7 +13,10 @@ from typing import Any
 
 _STANDARD_LIBRARY = os.__file__.removesuffix("os.py")
 
-own_packages: set[str] = set()
+Imports = tuple[dict[str, str], list[str]]
+"""Environment variables, and the modules that were imported while they were set."""
+
+own_packages = {"__main__"}
 """The top-level packages of the operator, even if they are installed like libraries."""
 
 
@@ -33,40 +36,48 @@ def is_importing_library() -> bool:
 
 
 class LibraryTracker:
-    """Finds the libraries that this process imports.
-
-    It stops when the operator changes the environment, which a later import might read.
-    """
+    """Finds the libraries that this process imports, and the environment that each one saw."""
 
     def __init__(self) -> None:
         self._seen = set(sys.modules)
-        self._last: list[str] | None = None
+        self._batches: list[Imports] = []
         sys.addaudithook(self._audit)
 
     def _audit(self, event: str, _: tuple[Any, ...]) -> None:
-        if event == "os.putenv" and self._last is None and not is_importing_library():
-            self._last = self.new_libraries()
+        if event in ("os.putenv", "os.unsetenv") and not is_importing_library():
+            self._end_batch()
 
-    def new_libraries(self) -> list[str]:
+    def _end_batch(self) -> None:
+        if len(sys.modules) != len(self._seen):
+            modules = sys.modules.copy()
+            new = [name for name in modules if name not in self._seen]
+            self._seen = set(modules)
+            if names := [n for n in new if is_library(getattr(modules[n], "__dict__", {}))]:
+                self._batches.append((dict(os.environ), names))
+
+    def new_imports(self) -> list[Imports]:
         """Return the libraries imported since the last call, in order."""
-        if self._last is not None:
-            names, self._last = self._last, []
-            return names
-        if len(sys.modules) == len(self._seen):
-            return []
-        modules = sys.modules.copy()
-        new = [name for name in modules if name not in self._seen]
-        self._seen = set(modules)
-        return [name for name in new if is_library(getattr(modules[name], "__dict__", {}))]
+        self._end_batch()
+        batches, self._batches = self._batches, []
+        return batches
 
 
-def preload(names: Iterable[str]) -> None:
+def preload(batches: Iterable[Imports]) -> None:
     """Import libraries in the fork server. One that fails is left to the operator's process."""
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        filters = list(warnings.filters)
-        for name in names:
-            with suppress(BaseException):
-                import_module(name)
-        added = [each for each in warnings.filters if each not in filters]
-    warnings.filters[:0] = added  # type: ignore[index]
+    for environment, names in batches:
+        original = dict(os.environ)
+        _set_environment(environment)
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            filters = list(warnings.filters)
+            for name in names:
+                with suppress(BaseException):
+                    import_module(name)
+            added = [each for each in warnings.filters if each not in filters]
+        warnings.filters[:0] = added  # type: ignore[index]
+        _set_environment(original)
+
+
+def _set_environment(variables: dict[str, str]) -> None:
+    os.environ.clear()
+    os.environ.update(variables)

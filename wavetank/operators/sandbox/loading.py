@@ -17,7 +17,7 @@ from traceback import walk_tb
 from types import ModuleType
 from typing import Any
 
-from wavetank.operators.sandbox.libraries import is_library
+from wavetank.operators.sandbox.libraries import is_library, own_packages
 
 
 class InvalidOperatorError(Exception):
@@ -31,6 +31,8 @@ def load_operator(name: str, path: str | None) -> Callable[[], object]:
     ``if __name__ == "__main__"`` block, ``def main()``.
     """
     sys.argv = [name]
+    if path is None:
+        own_packages.add(name.partition(".")[0])
     try:
         module = importlib.import_module(name) if path is None else _import_file(Path(path))
     except (Exception, SystemExit) as error:
@@ -60,6 +62,7 @@ def _import_file(path: Path) -> ModuleType:
     root, parts = path.parent, [path.stem]
     while (root / "__init__.py").is_file():
         root, parts = root.parent, [root.name, *parts]
+    own_packages.add(parts[0])
     sys.path[:0] = dict.fromkeys((str(path.parent), str(root)))
     if len(parts) > 1 and parts[0] not in sys.modules and all(map(str.isidentifier, parts)):
         return importlib.import_module(".".join(parts).removesuffix(".__init__"))

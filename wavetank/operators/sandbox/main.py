@@ -15,7 +15,7 @@ from wavetank.operators.sandbox.channel import Channel
 from wavetank.operators.sandbox.determinism import install_clocks, install_randomness
 from wavetank.operators.sandbox.event_loop import install_event_loop
 from wavetank.operators.sandbox.in_cluster import install_in_cluster_configuration
-from wavetank.operators.sandbox.libraries import LibraryTracker, own_packages, preload
+from wavetank.operators.sandbox.libraries import LibraryTracker, preload
 from wavetank.operators.sandbox.loading import InvalidOperatorError, load_operator, own_location
 from wavetank.operators.sandbox.network import install_network
 from wavetank.operators.sandbox.scheduler import Scheduler
@@ -36,8 +36,6 @@ def serve(reading: int, writing: int) -> None:
     install_event_loop(scheduler)
     install_in_cluster_configuration(namespace_file)
     _hide_own_imports()
-    if path is None:
-        own_packages.add(name.partition(".")[0])
     while True:
         try:
             now, seed, libraries = channel.receive()
@@ -67,8 +65,8 @@ def _live(scheduler: Scheduler, load: Callable[[], Callable[[], object]], seed: 
     tracker = LibraryTracker()
 
     def report_libraries() -> None:
-        if names := tracker.new_libraries():
-            scheduler.report("imported", names)
+        if batches := tracker.new_imports():
+            scheduler.report("imported", batches)
 
     scheduler.before_sync = report_libraries
     _capture_logs(scheduler)
