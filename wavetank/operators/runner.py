@@ -109,7 +109,7 @@ class _Supervisor:
             while (message := self._server.receive())[0] == "wait":
                 self._take_turn(*message[1:])
             if tank.is_up and not tank.is_over:
-                is_busy = message[1] == -signal.SIGPROF
+                is_busy = message[1] == -signal.SIGXCPU
                 self._exit("it is stuck in a busy loop" if is_busy else f"exit code {message[1]}")
             while self._connections:
                 self._connections.popitem()[1].is_closed = True

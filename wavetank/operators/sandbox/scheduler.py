@@ -7,7 +7,8 @@ can does the simulator get its turn, so time stands still while any thread works
 from __future__ import annotations
 
 import os
-import signal
+import resource
+import time
 from _thread import allocate_lock
 from collections.abc import Callable
 from itertools import count
@@ -20,10 +21,17 @@ MAX_BUSY_ITERATIONS = 200_000
 """Maximum number of waits without time advancing. More than this counts as a busy loop."""
 
 MAX_BUSY_CPU_S = 120
-"""CPU seconds that the operator may compute without waiting. SIGPROF then ends it."""
+"""CPU seconds that the operator may compute without waiting. SIGXCPU then ends it."""
 
 REFUSAL_INTERVAL_S = 10
 """Minimum time between two reports of the same blocked attempt."""
+
+
+def _renew_cpu_limit() -> None:
+    hard = resource.getrlimit(resource.RLIMIT_CPU)[1]
+    soft = int(time.process_time()) + MAX_BUSY_CPU_S
+    is_allowed = hard == resource.RLIM_INFINITY or soft < hard
+    resource.setrlimit(resource.RLIMIT_CPU, (soft if is_allowed else hard, hard))
 
 
 class NotStartedError(BaseException):
@@ -87,7 +95,8 @@ class Scheduler:
         self._reports.clear()
         self._refused.clear()
         self._advance(now)
-        signal.setitimer(signal.ITIMER_PROF, MAX_BUSY_CPU_S)
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        _renew_cpu_limit()
 
     def require_started(self) -> None:
         """Raise :class:`NotStartedError` in the fork server."""
@@ -167,7 +176,7 @@ class Scheduler:
             os._exit(0)
         if not reply:  # killed: no cleanup code runs, as with SIGKILL
             os._exit(0)
-        signal.setitimer(signal.ITIMER_PROF, MAX_BUSY_CPU_S)
+        _renew_cpu_limit()
         now, self._idle_until, deliveries = reply
         self._advance(now)
         for number, data in deliveries:
