@@ -18,6 +18,8 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.quotas import check_quotas
 from wavetank.checks.rules.affinity_terms import UNSATISFIABLE
 from wavetank.checks.scheduling import HONOR_TAINTS, check_placement
+from wavetank.checks.severities import lower_if_routine
+from wavetank.checks.shortages import explain_shortage
 from wavetank.invariants.feasibility.deadline import WorkLimit
 from wavetank.invariants.feasibility.problem import spreads_of
 from wavetank.inventory.container_settings import is_database
@@ -38,6 +40,11 @@ EXPLAIN_MISSING_PODS = frozenset(
 )
 """The findings that give the cause if their workload's pods never become ready."""
 
+PREVENT_PODS = EXPLAIN_MISSING_PODS | {"pods-rejected", "pods-never-ready", "missing-key"}
+"""As errors, these leave a workload without its pods, so routine findings about it do not apply."""
+
+ACCEPT_OUTAGE, MAKE_ROOM = "accept the short outage", "first make room for a second pod"
+
 MAX_TRIALS, MAX_TRIAL_OBJECTS, TRIAL_SECONDS = 20, 500, 5.0
 """Fixes are tried this many times, in inputs up to this size, with this limit for the solver."""
 
@@ -49,6 +56,8 @@ def review_findings(
     findings = list(findings)
     subjects = _Subjects(manifests)
     explained = {each.about for each in findings if each.type.id in EXPLAIN_MISSING_PODS}
+    errors = (each for each in findings if each.weight is Severity.WRONG)
+    podless = {each.about for each in errors if each.type.id in PREVENT_PODS}
     seen: set[tuple[str, str]] = set()
     reviewed, trials = (
         [],
@@ -57,6 +66,9 @@ def review_findings(
     for finding in findings:
         kind, workload = finding.type.id, subjects.workload_of(finding)
         if kind == "pods-never-ready" and finding.about in explained:
+            continue
+        is_podless = workload is not None and kind_and_key_of(workload.template_of) in podless
+        if is_podless and not finding.others and lower_if_routine(finding, manifests) != finding:
             continue
         if kind in OUTAGES and workload is not None:
             if (kind, workload.title) in seen:  # through another of its Services
@@ -70,7 +82,7 @@ def review_findings(
             finding = _advise_budget(finding, workload, manifests)
         elif kind.endswith("-unschedulable") and workload is not None:
             finding = _advise_spread(finding, workload)
-        reviewed.append(_complete_budget_advice(finding))
+        reviewed.append(explain_shortage(_complete_budget_advice(finding)))
     return reviewed
 
 
@@ -114,7 +126,7 @@ def _advise_single_pod(
     weight = Severity.WARNING if finding.weight is Severity.WRONG else finding.weight
     if _holds_state(manifests, workload):
         suggestion = (
-            "accept the short outage, or use the application's own replication: another pod would "
+            f"{ACCEPT_OUTAGE}, or use the application's own replication: another pod would "
             "not share this one's data"
         )
         return evolve(finding, suggestion=suggestion, weight=Severity.NOTE)
@@ -134,7 +146,7 @@ def _advise_single_pod(
     if next(trials, None) is not None and (
         effect := _side_effect(manifests, config, workload, evolve(owner, spec=spec))
     ):
-        suggestion = f"accept the short outage, or first make room for a second pod: {effect}"
+        suggestion = f"{ACCEPT_OUTAGE}, or {MAKE_ROOM}: {effect}"
     return evolve(finding, suggestion=suggestion, weight=weight)
 
 

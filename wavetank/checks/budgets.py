@@ -98,7 +98,7 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
         (
             "the selector of "
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} matches no "
-            "pods in these manifests",
+            "pods in these manifests, so it would protect none",
             *map(describe_labels, near),
         ),
         "remove it" if is_spare else "make its selector match the labels of the pod template",

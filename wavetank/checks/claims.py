@@ -136,6 +136,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                     f"pod to terminate, but maxUnavailable {strategy.max_unavailable} of "
                     f"{format_count(workload.replicas, 'replica')} keeps the old pod until the "
                     "new one is ready",
+                    "the first install works; a later rollout stalls if it picks another node",
                 ),
                 "use strategy Recreate and accept a short outage, or use a ReadWriteMany volume",
                 Severity.WRONG if _must_move(manifests, workload, claims) else Severity.WARNING,

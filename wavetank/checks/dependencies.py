@@ -172,7 +172,7 @@ def _report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
             f"the pods of {workload.title} cannot start without {kind} {name}, which is not in "
             "the manifests",
         ),
-        f"add the {kind}" + (", or mark the reference optional" if is_data else ""),
+        f"add the {kind}" + (", or create it in the cluster before the install" if is_data else ""),
         Severity.WARNING,
         about=kind_and_key_of(owner),
         blames=("env",) if is_data and needed not in in_volumes(pod) else (kind,),
@@ -211,7 +211,7 @@ def _check_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[Man
                     f"the pods of {workload.title} cannot start: {obj.kind} {obj.metadata.name} "
                     f"has no key {key!r}{did_you_mean(key, keys)}",
                 ),
-                "add the key, reference an existing key, or mark the reference optional",
+                "add the key, or refer to an existing key",
                 Severity.WRONG if keys else Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 experiment=Experiment(

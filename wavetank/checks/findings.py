@@ -67,7 +67,7 @@ class ManifestFinding:
     - ``experiment``: how to obtain such a trace.
     - ``field_path``: the field to change within ``about`` (``spec.ports[0].targetPort``), which
       gives the line number. For a field that is not set, its nearest parent is used.
-    - ``place``: the location of ``about``, if an upgrade deletes it from the manifests.
+    - ``place``: its location, if no field gives that, as for an object that an upgrade deletes.
     """
 
     name: str

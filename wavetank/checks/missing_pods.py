@@ -11,8 +11,9 @@ from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.operation_findings import PODS_REJECTED, WITHIN_LIMITS
+from wavetank.checks.operation_findings import PODS_REJECTED
 from wavetank.checks.ports import service_request_experiment
+from wavetank.checks.rejected_pods import WITHIN_LIMITS
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.invariants.operations.object_intent import (
     a_daemon_runs_somewhere,

@@ -17,6 +17,7 @@ from wavetank.checks.dependencies import MISSING_KEY
 from wavetank.checks.finding_types import VIOLATION_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.checks.operations import OperationKind
+from wavetank.checks.rejected_pods import WITHIN_LIMITS, explain_rejection
 from wavetank.checks.routine_operations import OperationFailure
 from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
 from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
@@ -28,7 +29,6 @@ from wavetank.model.api.workloads import Deployment
 UNPLACEABLE = "not everything can be placed"
 QUOTA_REJECTS = "a quota refuses pods"
 PODS_REJECTED = "pods are refused"
-WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"
 
 
 @frozen
@@ -290,7 +290,7 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
     when = f" when {operation}" if operation else ""
     if outcome.plan.kind is OperationKind.RUN and outcome.about.startswith("CronJob"):
         when += " (simulated with a schedule of once a minute)"
-    return ManifestFinding(
+    finding = ManifestFinding(
         words.name,
         (f"{first}{when}", *outcome.evidence[1:], *describe_similar(outcome.others)),
         words.suggestion,
@@ -301,6 +301,7 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
         happened=outcome.happened,
         blames=_blamed_fields(outcome),
     )
+    return explain_rejection(finding) if words.name == PODS_REJECTED else finding
 
 
 def _blamed_fields(outcome: OperationFailure) -> tuple[str, ...]:

@@ -11,7 +11,8 @@ from typing import Any
 
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, fair_rounds, fixed_actions
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.operation_findings import PODS_REJECTED, QUOTA_REJECTS, WITHIN_LIMITS
+from wavetank.checks.operation_findings import PODS_REJECTED, QUOTA_REJECTS
+from wavetank.checks.rejected_pods import advise_on_rejection
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import manifests_are_let_in, pods_are_let_in
 from wavetank.inventory.admission import Admission
@@ -56,7 +57,7 @@ def _report_rejected_pod(workload: Workload, rejection: str) -> ManifestFinding:
     return ManifestFinding(
         PODS_REJECTED,
         (f"the API server rejects {workload.title}: {rejection}",),
-        WITHIN_LIMITS,
+        advise_on_rejection(rejection),
         about=kind_and_key_of(pod),
         experiment=Experiment(pods_are_let_in, (), steps, settings={"edits": (pod,)}),
     )

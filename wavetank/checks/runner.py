@@ -75,6 +75,7 @@ from wavetank.manifests.ordering import in_canonical_order
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.deadlines import time_limit
+from wavetank.support.input_warnings import on_warning
 from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
@@ -227,7 +228,8 @@ def check(
     ends = time.monotonic() + (inf if limit.seconds is None else limit.seconds)
     no_hunt = HuntResult(MANIFESTS_WORLD, seed, limit, None, 0, 0, 0.0, ())
     with time_limit(limit.seconds) as reading:
-        manifests = in_canonical_order(with_stand_ins(read_manifests(paths)))
+        with on_warning(lambda message: None):  # they become findings
+            manifests = in_canonical_order(with_stand_ins(read_manifests(paths)))
         upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
         manifests = as_installed(with_surroundings(upgrade) if upgrade else manifests)
         config, made_up = build_kube_config(manifests)

@@ -38,6 +38,7 @@ from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.cluster.config import KubeConfig
 
+RELAX_CONSTRAINTS = "run fewer or smaller pods, add a suitable node, or relax the rule named above"
 HONOR_TAINTS = (
     "set nodeTaintsPolicy: Honor on the topology spread constraint, so that tainted and cordoned "
     "nodes do not count as empty domains"
@@ -156,7 +157,7 @@ def _honouring_taints(group: PodGroup) -> PodGroup:
 def _report_infeasible(
     wanted: PodDemand, answer: Infeasible, left: TimeLeft
 ) -> Iterator[ManifestFinding]:
-    suggestion = "lower a request, add a suitable node, or relax one of the listed constraints"
+    suggestion = RELAX_CONSTRAINTS
     groups = wanted.problem.groups
     if any(spreads_of(g.spec) for g in groups) and any(n.spec.taints for n in wanted.nodes):
         honouring = _with_groups(wanted, list(map(_honouring_taints, groups)))

@@ -39,7 +39,7 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                 (
                     f"{owner.title} also selects the pods of {others[0].title}: "
                     "HorizontalPodAutoscalers and PodDisruptionBudgets that use its selector "
-                    "count them too",
+                    "would count them too",
                 ),
                 "give each workload a unique label in its selector and pod template",
                 Severity.NOTE if is_harmless else Severity.WARNING,

@@ -17,37 +17,31 @@ from wavetank.manifests import Manifests
 
 
 class RoutineNote(NamedTuple):
-    """The one-line form of a routine finding: what happens, and a short fix."""
+    """The short form of a routine finding: what would happen to a workload, and a fix."""
 
     problem: str
     fix: str
 
 
 ROUTINE_NOTES = {
-    "drain-outage": RoutineNote("one pod, down during a drain", "replicate if stateless"),
-    "rollout-outage": RoutineNote("one pod, down during a rollout", "replicate if stateless"),
-    "rollout-drops-requests": RoutineNote("a rollout drops requests", "add a preStop sleep"),
-    "rollback-stuck": RoutineNote("an unready pod blocks a rollback", "delete it by hand"),
-    "drain-two-nodes-outage": RoutineNote("down if two nodes are drained", "add a PDB"),
-    "drain-blocked-by-unready-pods": RoutineNote(
-        "unready pods block a drain", "set unhealthyPodEvictionPolicy"
+    "drain-outage": RoutineNote("would be down in a drain", "accept it, or add replicas"),
+    "rollout-outage": RoutineNote("would be down in a rollout", "accept it, or add replicas"),
+    "rollout-drops-requests": RoutineNote(
+        "would drop requests during a rollout", "add a preStop sleep"
     ),
-    "job-deadline-missing": RoutineNote("a hung run never ends", "set activeDeadlineSeconds"),
-    "zone-loss-outage": RoutineNote("down if a zone fails", "spread the pods over zones"),
+    "rollback-stuck": RoutineNote(
+        "would get stuck rolling back a broken version", "delete the unready pod if that happens"
+    ),
+    "drain-two-nodes-outage": RoutineNote(
+        "would be down if two nodes drained at once", "add a PodDisruptionBudget"
+    ),
+    "drain-blocked-by-unready-pods": RoutineNote(
+        "would block a drain if unready", "set unhealthyPodEvictionPolicy: AlwaysAllow on the PDB"
+    ),
+    "job-deadline-missing": RoutineNote("would never end if hung", "set activeDeadlineSeconds"),
+    "zone-loss-outage": RoutineNote("would be down if a zone failed", "spread the pods over zones"),
 }
 """The types of finding that can be routine, by id."""
-
-
-def routine_note_of(finding: ManifestFinding) -> RoutineNote | None:
-    """Return the one-line form of a routine finding, or None for other types."""
-    note = ROUTINE_NOTES.get(finding.type.id)
-    if note is not None and "readinessProbe" in finding.blames:
-        return note._replace(fix="add a readinessProbe")
-    if note is not None and finding.suggestion.startswith("accept the short outage"):
-        return note._replace(fix="accept the short outage")
-    if finding.type.id == "rollout-outage" and "RollingUpdate" in finding.suggestion:
-        return RoutineNote("one pod, down during a rollout", "use RollingUpdate if possible")
-    return note
 
 
 def lower_if_routine(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
@@ -59,20 +53,20 @@ def lower_if_routine(finding: ManifestFinding, manifests: Manifests) -> Manifest
 def _is_routine(finding: ManifestFinding, manifests: Manifests) -> bool:
     kind = finding.type.id
     if kind == "zone-loss-outage":
-        return not manifests.of_kind("Node") or _has_one_pod(finding, manifests)
+        return not manifests.of_kind("Node") or has_one_pod(finding, manifests)
     if kind == "drain-outage":
-        return _has_one_pod(finding, manifests)
+        return has_one_pod(finding, manifests)
     if kind == "rollout-outage":
         # A rolling update of one pod needs no downtime, so maxUnavailable: 1 is a mistake there.
         owner = object_index(manifests).to_change(finding)
         is_rolling = getattr(owner, "kind", "") == "Deployment" and (
             owner.spec.strategy.type != "Recreate"
         )
-        return not is_rolling and _has_one_pod(finding, manifests)
+        return not is_rolling and has_one_pod(finding, manifests)
     return kind in ROUTINE_NOTES
 
 
-def _has_one_pod(finding: ManifestFinding, manifests: Manifests) -> bool:
+def has_one_pod(finding: ManifestFinding, manifests: Manifests) -> bool:
     """Return whether the finding's Service has at most one long-running replica."""
     service = object_index(manifests).named(finding.about)
     if service is None or service.kind != "Service":

@@ -11,9 +11,11 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
+from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.operations.diagnosis import container_statuses_of
 from wavetank.invariants.plurals import format_count
+from wavetank.model.apiserver.requests import patched_fields
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
@@ -26,6 +28,7 @@ from wavetank.model.cluster.users import (
     RollOut,
     Scale,
 )
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.services.outcome import ANSWERED, Requested
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
@@ -65,7 +68,7 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
         moved = run.layer.step(world, action)
         world = moved.world
         if isinstance(action, USER_ACTIONS):
-            lines.append((action.sentence(), True))
+            lines.append((_describe_action(action, run), True))
         lines += [(line, False) for line in _describe_observations(moved.observed, named)]
     summary = [] if lines and lines[0][1] else ["the manifests are applied"]
     for is_user_action, group in groupby(lines[:-FINAL_LINES], key=itemgetter(1)):
@@ -83,6 +86,30 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
     elif evidence[0] not in summary:
         summary.append(evidence[0])
     return tuple(summary)
+
+
+def _describe_action(action: Action, run: Run[Any]) -> str:
+    """Describe a user's action. A merge patch is shown without its directives and long values."""
+    if not isinstance(action, PatchObject):
+        return action.sentence()
+    patch = run.config.patches[action.patch]
+    if patch.type == "json" or patch.subresource:
+        return action.sentence()
+    fields = list(_patched_fields(patch.body, ""))
+    return f"a user patches {patch.kind} {action.key}: {format_names(fields) or 'reorders a list'}"
+
+
+def _patched_fields(body: Any, prefix: str) -> Iterator[str]:
+    for key, value in body.items():
+        if key.startswith("$deleteFromPrimitiveList/"):
+            yield f"changes {prefix}{key.partition('/')[2]}"
+        elif key.startswith("$"):
+            continue
+        elif isinstance(value, FrozenMap) and value:
+            yield from _patched_fields(value, f"{prefix}{key}.")
+        else:
+            text = patched_fields(FrozenMap({prefix + key: value}), "merge")
+            yield f"changes {prefix}{key}" if text.endswith("...") or '"$' in text else text
 
 
 _KEY = re.compile(r"[\w-]+/[\w.-]+")

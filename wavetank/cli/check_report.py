@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from wavetank.checks.config_file import CONFIG_NAME
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
 from wavetank.checks.formats import finding_of_counterexample
 from wavetank.checks.locations import ObjectIndex, format_location, object_index
+from wavetank.checks.notes import collect_notes, format_note
 from wavetank.checks.runner import SECONDS_PER_POD, CheckResult
-from wavetank.checks.severities import routine_note_of
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.options import format_skipped
 from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
@@ -36,6 +36,8 @@ MAX_PRINTED_WARNINGS = 3
 MAX_LISTED_FINDINGS = 20
 """Maximum number of omitted findings whose objects are listed by name."""
 
+REPLAY_PREFIX = "replay it: "
+
 SavedTraces = Mapping[Trace, Path | None]
 
 
@@ -43,16 +45,15 @@ def print_report(checked: CheckResult, saved: SavedTraces) -> None:
     """Print the findings, what was not checked, and the summary."""
     index = object_index(checked.manifests)
     for severity in Severity:
-        groups = list(group_causes([each for each in checked.causes if each.weight is severity]))
-        for group in groups:
-            if severity is Severity.NOTE and not is_verbose():
-                print_line(_format_note(group, index))
-            else:
-                _print_block(group[0], _format_findings(group, index, saved))
+        if severity is Severity.NOTE:
+            _print_notes(checked, saved)
+            continue
+        for group in group_causes([each for each in checked.causes if each.weight is severity]):
+            _print_block(_format_heading(group[0]), _format_findings(group, index, saved))
         for trace in checked.result.traces:
             if (finding := finding_of_counterexample(trace)).weight is severity:
                 lines = _format_counterexample(finding, trace, index, saved)
-                _print_block(finding, lines, is_wrapped=True)
+                _print_block(_format_heading(finding), lines, is_wrapped=True)
     for line in _format_scope(checked):
         print_line(wrap_line(line, WIDTH))
     print_result(format_summary(checked))
@@ -66,10 +67,25 @@ def group_causes(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFin
     yield from groups.values()
 
 
-def _print_block(finding: ManifestFinding, lines: Iterator[str], is_wrapped: bool = False) -> None:
-    print_line(f"{finding.weight.label}: {finding.type.headline} [{finding.type.id}]", style="bold")
+def _print_notes(checked: CheckResult, saved: SavedTraces) -> None:
+    for note in collect_notes(checked.causes, checked.manifests):
+        if is_verbose():
+            lines = _format_findings(note.findings, object_index(checked.manifests), saved)
+            _print_block(f"note: {note.headline} [{note.ids}]", lines)
+        else:
+            for line in format_note(note, checked.manifests, WIDTH):
+                print_line(line)
+
+
+def _format_heading(finding: ManifestFinding) -> str:
+    return f"{finding.weight.label}: {finding.type.headline} [{finding.type.id}]"
+
+
+def _print_block(heading: str, lines: Iterator[str], is_wrapped: bool = False) -> None:
+    print_line(heading, style="bold")
     for line in lines:
-        print_line(f"  {line}" if is_wrapped else wrap_line(f"  {line}", WIDTH))
+        is_prose = not line.startswith(REPLAY_PREFIX)
+        print_line(f"  {line}" if is_wrapped else wrap_line(f"  {line}", WIDTH, is_prose=is_prose))
     print_line()
 
 
@@ -79,14 +95,18 @@ def _format_findings(
     """Format findings of one type: for each fix, the affected objects and one reproduction."""
     is_detailed = findings[0].weight is Severity.WRONG or is_verbose()
     limit = MAX_LISTED_FINDINGS if is_detailed else MAX_PRINTED_WARNINGS
+    limit = len(findings) if is_verbose() else limit
     for suggestion in dict.fromkeys(each.suggestion for each in findings):
         same_fix = [each for each in findings if each.suggestion == suggestion]
         for each in same_fix[:limit]:
             if place := index.locate(each):
                 yield format_location(place)
-            yield from (f"  {line}" for line in each.story)
-        omitted = [each.about or each.story[0] for each in same_fix[limit:]]
-        yield from describe_similar(omitted, MAX_LISTED_FINDINGS)
+            for line in each.story:
+                if isinstance(line, SimilarObjects) and is_verbose():
+                    (line,) = describe_similar(line.names, len(line.names))
+                yield f"  {line}"
+        omitted = dict.fromkeys(each.about or each.story[0] for each in same_fix[limit:])
+        yield from describe_similar(list(omitted), MAX_LISTED_FINDINGS)
         yield f"fix: {suggestion}"
         first = next((each for each in same_fix if each.shown is not None), same_fix[0])
         if first.shown is not None:
@@ -109,27 +129,7 @@ def _format_counterexample(
 
 def _format_replay(trace: Trace, saved: SavedTraces) -> Iterator[str]:
     if (path := saved.get(trace)) is not None:
-        yield f"replay it: {replay_command(trace, path)}"
-
-
-def _format_note(notes: Sequence[ManifestFinding], index: ObjectIndex) -> str:
-    """Format all notes of one type as one line, with the location and the fix of the first.
-
-    The first object's name is left out if the line would not fit otherwise.
-    """
-    first = notes[0]
-    place, obj = index.locate(first), index.to_change(first)
-    start = f"note: {format_location(place, with_template=False)}: " if place else "note: "
-    changed = {id(index.to_change(each) or each) for each in notes}
-    others = len(changed) + len({name for each in notes for name in each.others}) - 1
-    more = f" (and {others:,} more)" if others else ""
-    short = routine_note_of(first)
-    if short is None or obj is None:
-        line = f"{start}{first.story[0]}{more}; fix: {first.suggestion} [{first.type.id}]"
-        return wrap_line(line, WIDTH)
-    end = f"; {short.fix} [{first.type.id}]"
-    named = f"{start}{obj.metadata.name}{more}: {short.problem}{end}"
-    return named if len(named) <= WIDTH else wrap_line(f"{start}{short.problem}{more}{end}", WIDTH)
+        yield f"{REPLAY_PREFIX}{replay_command(trace, path)}"
 
 
 def _suggest_namespace(checked: CheckResult) -> Iterator[str]:
@@ -200,7 +200,8 @@ def format_summary(checked: CheckResult) -> str:
         counts = ["undecided, the check is incomplete"]
     else:
         counts = ["no errors"]
-    numbers = (checked.warnings, "warning"), (checked.notes, "note")
+    notes = len(collect_notes(checked.causes, checked.manifests))
+    numbers = (checked.warnings, "warning"), (notes, "note")
     counts += [format_count(number, noun) for number, noun in numbers if number]
     if checked.accepted:
         counts.append(f"{len(checked.accepted):,} accepted")

@@ -75,9 +75,12 @@ def _console(stderr: bool = False) -> Console:
     return Console(stderr=stderr, highlight=False, soft_wrap=True, markup=False, emoji=False)
 
 
-def wrap_line(line: str, width: int) -> str:
-    """Wrap a line between words, with a hanging indent. Commands are left on one line."""
-    if len(line) <= width or COMMAND_PATTERN.search(line):
+def wrap_line(line: str, width: int, *, is_prose: bool = False) -> str:
+    """Wrap a line between words, with a hanging indent. Commands are left on one line.
+
+    ``is_prose``: the line is not a command to copy, even if it starts like one.
+    """
+    if len(line) <= width or (not is_prose and COMMAND_PATTERN.search(line)):
         return line
     lead = INDENT_PATTERN.match(line)
     indent = 0 if lead is None else lead.end() + (0 if lead[1] else 2)

@@ -155,7 +155,7 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
     )
     yield ManifestFinding(
         INEFFECTIVE.id,
-        (f"the {rule.kind} of {workload.title} {selects}: the rule has no effect", *details),
+        (f"the {rule.kind} of {workload.title} {selects}: the rule would have no effect", *details),
         fix,
         Severity.WARNING
         if matters or (workload.replicas > 1 and "Anti" in rule.kind)

@@ -96,6 +96,17 @@ def _heaps(sources: Mapping[str, str], limit: int) -> Iterator[Heap]:
         yield Heap(go[0], size, "GOMEMLIMIT")
 
 
+def _smaller_setting(heap: Heap, limit: int) -> str:
+    """Return the setting, in its own syntax, for a heap of three quarters of the limit."""
+    megabytes = max(limit * 3 // 4 >> 20, 1)
+    name = re.split(r"\d", heap.setting, maxsplit=1)[0]
+    if not name:
+        return f"{heap.source}={megabytes}{'MiB' if heap.source == 'GOMEMLIMIT' else 'm'}"
+    if _JVM_SHARE.match(heap.setting):
+        return f"{name}75.0"
+    return f"{name}{megabytes}{'' if _NODE.match(heap.setting) else 'm'}"
+
+
 def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn of a JVM, Node.js or Go heap that leaves no memory for the rest of the process."""
     admission = Admission(manifests)
@@ -121,7 +132,7 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
                             f"{format_amount('memory', limit)}: it is OOMKilled before the heap "
                             f"is full {NOT_SIMULATED}",
                         ),
-                        f"lower the heap to about {limit * 3 // 4 >> 20:,}Mi, or raise the limit",
+                        f"set {_smaller_setting(heap, limit)}, or raise the limit",
                         Severity.WARNING,
                         about=kind_and_key_of(workload.template_of),
                         field_path=f"{path}.resources.limits.memory",

@@ -104,6 +104,8 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
             continue
         why = f"no egress rule of NetworkPolicy {', '.join(blamed.policies)} allows port 53/UDP "
         why += "to cluster DNS" + ", as its pods and namespace are usually labelled" * (not denial)
+        remark, fix = _advise_dns(manifests, source)
+        why += remark
         calls = [each for each in all_calls(manifests) if each.caller.title == workload.title]
         needed = [
             each
@@ -117,23 +119,39 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
             is_certain = bool(denial and (needed or call.blocks)) and (
                 has_rules or not call.is_imported
             )
-            finding = report_call(manifests, call, BLOCKS_DNS, why, ALLOW_DNS, is_certain, says)
+            finding = report_call(manifests, call, BLOCKS_DNS, why, fix, is_certain, says)
         elif has_rules:
             story = (f"{workload.title} cannot resolve any name: {why}",)
-            finding = ManifestFinding(BLOCKS_DNS.id, story, ALLOW_DNS, Severity.WARNING)
+            finding = ManifestFinding(BLOCKS_DNS.id, story, fix, Severity.WARNING)
         else:
             continue
         yield blamed.policies, _blame(finding, blamed)
 
 
-def _find_usual_dns_denial(manifests: Manifests, source: Peer) -> Denial | None:
+def _advise_dns(manifests: Manifests, source: Peer) -> tuple[str, str]:
+    """Return a remark if a rule allows DNS over TCP only, and the fix."""
+    has_tcp_rule = any(
+        port.get("port") == 53 and port.get("protocol", "TCP") == "TCP"
+        for each in policy.isolating(manifests.of_kind("NetworkPolicy"), source, EGRESS)
+        for rule in policy.rules_of(each, EGRESS)
+        for _, port in items_of(rule, "ports")
+    )
+    if not has_tcp_rule or _find_usual_dns_denial(manifests, source, "TCP"):
+        return "", ALLOW_DNS
+    remark = "; its rule for port 53 allows only TCP, which is the default protocol"
+    return remark, "add {port: 53, protocol: UDP} to that rule's ports"
+
+
+def _find_usual_dns_denial(
+    manifests: Manifests, source: Peer, protocol: str = "UDP"
+) -> Denial | None:
     """Return why DNS is blocked if kube-system and its DNS pods have only their usual labels."""
     policies = manifests.of_kind("NetworkPolicy")
     known = {each.metadata.name: each.metadata.labels for each in manifests.of_kind("Namespace")}
     labels = known.get("kube-system", FrozenMap())
     servers = [(Peer("kube-system", each, labels), 53) for each in DNS_POD_LABELS]
     servers.append((Peer("openshift-dns", None, FrozenMap()), 5353))
-    denials = [policy.find_denial(policies, source, peer, port, "UDP") for peer, port in servers]
+    denials = [policy.find_denial(policies, source, peer, port, protocol) for peer, port in servers]
     return denials[0] if all(denials) else None
 
 
@@ -187,7 +205,8 @@ def _check_calls(
             f"allows port {denial.port} {other}{remark}"
         )
         fix += f" {other}" * (not remark)
-        finding = report_call(manifests, call, BLOCKS_CALL, why, fix, not is_self, "no ")
+        says = f"allows port {denial.port}"  # a failed DNS query does not demonstrate this
+        finding = report_call(manifests, call, BLOCKS_CALL, why, fix, not is_self, says)
         if call.is_imported and _is_for_others(manifests, call, service, ports[0]):
             finding = evolve(finding, weight=Severity.NOTE, experiment=None)
         yield (call.caller.title, key_of(service)), _blame(finding, denial)
@@ -220,7 +239,8 @@ def _check_service(manifests: Manifests, service: Service) -> Iterator[ManifestF
     for port, (target, denial) in closed if is_needed else ():
         remark, fix = _advise(manifests, policy.ANYONE, port, target, denial)
         if remark or (len(closed) == len(ports) and not _is_reachable(manifests, target)):
-            yield _report(manifests, service, port, "any client", remark, fix, Severity.WRONG)
+            finding = _report(manifests, service, port, "any client", remark, fix, Severity.WRONG)
+            yield _with_caller(manifests, finding, service, port, denial)
             return
     for port, (_, denial) in closed[:1]:
         fix = f"allow port {denial.port}, or remove it from the Service"
@@ -233,6 +253,30 @@ def _check_service(manifests: Manifests, service: Service) -> Iterator[ManifestF
             return
     if not closed:
         yield from _check_misspelt_clients(manifests, service)
+
+
+def _with_caller(
+    manifests: Manifests,
+    finding: ManifestFinding,
+    service: Service,
+    port: ServicePort,
+    denial: Denial,
+) -> ManifestFinding:
+    """Name a workload that calls the closed port, and reproduce the finding with its call."""
+    policies = manifests.of_kind("NetworkPolicy")
+    for call in all_calls(manifests):
+        if (
+            called_service(manifests, call) is service
+            and called_port(service, call) == port
+            and not is_own(manifests, call, service)
+            and not policy.isolating(policies, _peer(manifests, call.caller), EGRESS)
+            and not why_not_cluster_dns(template_pod(call.caller))
+        ):
+            says = f"allows port {denial.port}"
+            failed = report_call(manifests, call, UNREACHABLE, "gets no answer", "", True, says)
+            story = (*finding.story, *failed.story)
+            return evolve(finding, story=story, experiment=failed.experiment)
+    return finding
 
 
 def _is_reachable(manifests: Manifests, workload: Workload) -> bool:
@@ -307,7 +351,8 @@ def _report(
     assert denied is not None
     target, denial = denied
     story = (
-        f"requests to Service {key_of(service)} on port {port.port} are dropped: no ingress rule "
+        f"requests to Service {key_of(service)} on port {port.port} "
+        f"{'are' if weight is Severity.WRONG else 'would be'} dropped: no ingress rule "
         f"of NetworkPolicy {', '.join(denial.policies)} allows port {denial.port} of "
         f"{target.title} from {who}{remark}"
     )

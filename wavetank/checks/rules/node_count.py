@@ -32,7 +32,8 @@ def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 SPARE_NODE.id,
                 (
                     f"{cause} allows one pod of {workload.title} per node, and maxUnavailable is "
-                    f"0 pods: a rollout never completes with fewer than {replicas + 1:,} nodes",
+                    f"0 pods: a rollout would never complete with fewer than "
+                    f"{replicas + 1:,} nodes",
                 ),
                 "add your nodes to the input" + ", or set maxUnavailable: 1" * (replicas > 1),
                 Severity.WARNING if replicas > 1 else Severity.NOTE,

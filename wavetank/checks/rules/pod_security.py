@@ -67,7 +67,7 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
                 reasons = ", ".join(each.reason for each in found)
                 yield ManifestFinding(
                     NOT_ENFORCED.id,
-                    (f'{workload.title} violates the {mode} level "{standard}": {reasons}',),
+                    (f'{workload.title} would violate the {mode} level "{standard}": {reasons}',),
                     "correct these fields before the namespace enforces that level",
                     Severity.NOTE,
                     about=kind_and_key_of(owner),

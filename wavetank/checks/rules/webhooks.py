@@ -20,6 +20,7 @@ from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
+    namespace_labels,
     pod_of,
     selected_workloads,
 )
@@ -39,6 +40,7 @@ from wavetank.model.cluster.users import Apply, DeletePod
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.services.policy import NAME_LABEL
 from wavetank.model.world import Action
 from wavetank.support.errors import did_you_mean
 
@@ -239,7 +241,7 @@ def suspect_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
         services = frozenset(hooks[each.on].service_key for each in cycle)
         if cycle and services not in reported:
             reported.add(services)
-            yield _report_deadlock(hooks, cycle)
+            yield _report_deadlock(manifests, hooks, cycle)
 
 
 def _waits_of(hook: _Webhook, hooks: Sequence[_Webhook], admission: Admission) -> Iterator[_Wait]:
@@ -278,19 +280,55 @@ def _shortest_cycle(start: int, waits: dict[int, list[_Wait]]) -> tuple[_Wait, .
     return ()
 
 
-def _report_deadlock(hooks: Sequence[_Webhook], cycle: Sequence[_Wait]) -> ManifestFinding:
+def _report_deadlock(
+    manifests: Manifests, hooks: Sequence[_Webhook], cycle: Sequence[_Wait]
+) -> ManifestFinding:
     members = [hooks[each.on] for each in cycle]
     needs = ", and ".join(f"webhook {hooks[each.on].name} must admit {each.what}" for each in cycle)
     relation = "which serve it" if len(cycle) == 1 else "so they depend on each other"
-    namespace = names_in_key(members[-1].service_key)[0]
+    remarks, fix = _advise_exclusion(
+        manifests, members[0], names_in_key(members[-1].service_key)[0]
+    )
     return ManifestFinding(
         DEADLOCK,
-        (f"{needs}, {relation}: if those pods are all lost at once, the webhook stays down",),
-        f"exclude namespace {namespace} from webhook {members[0].name} with a namespaceSelector",
+        (
+            f"{needs}, {relation}: if those pods are all lost at once, the webhook stays down",
+            *remarks,
+        ),
+        fix,
         about=kind_and_key_of(members[0].configuration),
         experiment=_experiment(members, loses_pods=True),
         field_path=f"webhooks[{members[0].position}].namespaceSelector",
     )
+
+
+def _advise_exclusion(
+    manifests: Manifests, hook: _Webhook, namespace: str
+) -> tuple[tuple[str, ...], str]:
+    """Return why the webhook's namespaceSelector fails to exclude the namespace, and the fix."""
+    selector = within(hook.fields, "namespaceSelector")
+    if not selector:
+        return (
+            (),
+            f"exclude namespace {namespace} from webhook {hook.name} with a namespaceSelector",
+        )
+    labels = namespace_labels(manifests).get(namespace, FrozenMap[str, str]())
+    fix = (
+        f"add {{key: {NAME_LABEL}, operator: NotIn, values: [{namespace}]}} to the "
+        f"matchExpressions of the namespaceSelector of webhook {hook.name}"
+    )
+    for _, term in items_of(selector, "matchExpressions"):
+        key, operator = text_of(term, "key"), text_of(term, "operator")
+        if key not in labels and operator in ("NotIn", "DoesNotExist"):
+            remark = (
+                f"its namespaceSelector excludes namespaces by the label {key}, which namespace "
+                f"{namespace} does not have in these manifests"
+            )
+            values = term.get("values") or ("true",)
+            if namespace in values:
+                return (remark,), f"change the key {key} to {NAME_LABEL}, which every namespace has"
+            return (remark,), f"label namespace {namespace} with {key}={values[0]}, or {fix}"
+    return (f"its namespaceSelector does not exclude namespace {namespace}",), fix
 
 
 def suspect_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:

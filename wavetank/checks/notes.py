@@ -1,0 +1,242 @@
+"""Groups the findings of severity note into the notes that a text report prints and counts.
+
+A note covers all workloads with one type of finding. All outages that follow from having a single
+pod are one note. It is printed on one line or two, and gives up its location before any name.
+"""
+
+from __future__ import annotations
+
+import textwrap
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, islice, product
+from typing import Any, NamedTuple
+
+from attrs import frozen
+
+from wavetank.checks.advice import ACCEPT_OUTAGE, MAKE_ROOM
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.locations import STDIN_NAME, ObjectIndex, format_location, object_index
+from wavetank.checks.severities import ROUTINE_NOTES, has_one_pod
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests import Manifests
+
+ONE_POD_EVENTS = {
+    "drain-outage": "drain",
+    "rollout-outage": "rollout",
+    "node-loss-outage": "node loss",
+    "zone-loss-outage": "zone loss",
+}
+"""What takes a single pod down, by the id of the finding."""
+
+INDENT = "  "
+
+MAX_OVERHANG = 50
+"""The columns by which the two lines of a note may exceed the width, rather than omit a name."""
+
+MAX_NAMES = 50
+"""More names than fit on two lines."""
+
+
+@frozen
+class Note:
+    """The findings that are printed together. ``is_one_pod``: they follow from a single pod."""
+
+    findings: tuple[ManifestFinding, ...]
+    is_one_pod: bool = False
+
+    @property
+    def ids(self) -> str:
+        """The ids of its findings, separated by commas as in the accept annotation."""
+        return ",".join(sorted({each.type.id for each in self.findings}))
+
+    @property
+    def headline(self) -> str:
+        """The headline of its type of finding, or a common one if it has several types."""
+        headlines = {each.type.headline for each in self.findings}
+        return headlines.pop() if len(headlines) == 1 else "Workload has only one pod"
+
+
+def collect_notes(findings: Iterable[ManifestFinding], manifests: Manifests) -> list[Note]:
+    """Return the notes among these findings: specific ones first, and then routine ones."""
+    groups: dict[str, list[ManifestFinding]] = {}
+    for each in findings:
+        if each.weight is Severity.NOTE:
+            is_one_pod = each.type.id in ONE_POD_EVENTS and (
+                each.type.id not in ROUTINE_NOTES or has_one_pod(each, manifests)
+            )
+            groups.setdefault("" if is_one_pod else each.type.headline, []).append(each)
+    notes = [Note(tuple(group), is_one_pod=not key) for key, group in groups.items()]
+    return sorted(notes, key=_is_routine)
+
+
+def _is_routine(note: Note) -> bool:
+    return note.is_one_pod or note.findings[0].type.id in ROUTINE_NOTES
+
+
+def format_note(note: Note, manifests: Manifests, width: int) -> list[str]:
+    """Return the lines of a note. A routine note has at most two, unless one name is too long."""
+    index = object_index(manifests)
+    affected = [(obj, each) for each in note.findings for obj in _workloads_of(each, index)]
+    if not affected or not _is_routine(note):
+        return _format_specific(note, index, width)
+    names = _short_names(obj for obj, _ in affected)
+    by_name: dict[str, list[ManifestFinding]] = {}
+    for obj, finding in affected:
+        by_name.setdefault(names[kind_and_key_of(obj)], []).append(finding)
+    wording = _word_one_pod(by_name) if note.is_one_pod else _word_routine(by_name)
+    ending = f"fix: {wording.fix} [{note.ids}]"
+    place = index.locate(note.findings[0])
+    starts = ["note: "]
+    if place is not None and place.file != STDIN_NAME and len(by_name) == 1:
+        starts.insert(0, f"note: {format_location(place, with_template=False)}: ")
+    statements = _statements(wording, len(by_name))
+    complete = list(islice(statements, 2))
+    attempts = chain(
+        product(complete, (width,)),
+        product(complete[-1:], range(width, width + MAX_OVERHANG, 10)),
+        product(chain(complete[-1:], statements), (width + MAX_OVERHANG,)),
+    )
+    lines: list[str] = []
+    for statement, columns in attempts:
+        lines = min((_lay_out(start + statement, ending, columns) for start in starts), key=len)
+        if len(lines) <= 2:
+            break
+    return lines
+
+
+def _format_specific(note: Note, index: ObjectIndex, width: int) -> list[str]:
+    """Format the first finding in full, and name the objects of the others."""
+    first = note.findings[0]
+    place, subject = index.locate(first), index.subject_name(first)
+    start = f"note: {format_location(place, with_template=False)}: " if place else "note: "
+    titles = (name for each in note.findings for name in (index.subject_name(each), *each.others))
+    others = [name for name in dict.fromkeys(titles) if name and name != subject]
+    more = describe_similar(others)
+    if not more and len(note.findings) > 1:
+        more = (f"{len(note.findings) - 1:,} more like it in --verbose",)
+    statement = "; ".join((start + first.story[0], *more))
+    return _lay_out(statement, f"fix: {first.suggestion} [{note.ids}]", width)
+
+
+def _lay_out(statement: str, ending: str, width: int) -> list[str]:
+    """Wrap the statement, and add the ending to its last line or else start a line with it."""
+    *lines, last = _wrap(statement, "", width)
+    if len(joined := f"{last}; {ending}") <= width:
+        return [*lines, joined]
+    fix, _, ids = ending.rpartition(" ")
+    # A placeholder for the space keeps the ids from ending up on a line of their own.
+    wrapped = _wrap(f"{fix}\0{ids}", INDENT, width)
+    wrapped[-1] = " ".join(wrapped[-1].rsplit("\0", 1))
+    return [*lines, last, *wrapped]
+
+
+def _wrap(text: str, indent: str, width: int) -> list[str]:
+    return textwrap.wrap(
+        text,
+        width,
+        initial_indent=indent,
+        subsequent_indent=INDENT,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
+def _workloads_of(finding: ManifestFinding, index: ObjectIndex) -> Iterator[Any]:
+    """Yield the workloads that a finding covers, also through a Service or a budget."""
+    for obj in filter(None, (index.subject(finding), *map(index.named, finding.others))):
+        behind = [w for w in index.workloads_behind(obj) if w.kind not in ("Job", "CronJob")]
+        story = f"{finding.story[0]} ".replace(":", " ").replace(" default/", " ")
+        named = [w for w in behind if f"{kind_and_key_of(w)} ".replace(" default/", " ") in story]
+        yield from named or behind or (obj,)
+
+
+def _short_names(objects: Iterable[Any]) -> dict[str, str]:
+    """Return names by kind and key, with the namespace and the kind only where these differ."""
+    titled = {kind_and_key_of(obj): obj.metadata for obj in objects}
+    is_qualified = len({meta.namespace for meta in titled.values()}) > 1
+    names = {t: t.partition(" ")[2] if is_qualified else meta.name for t, meta in titled.items()}
+    uses = Counter(names.values())
+    return {title: name if name and uses[name] == 1 else title for title, name in names.items()}
+
+
+class _Wording(NamedTuple):
+    """What would happen, the fix, and the workloads' names by a label that the fix refers to."""
+
+    problem: str
+    fix: str
+    names: dict[str, list[str]]
+
+
+def _word_routine(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
+    findings = [each for some in by_name.values() for each in some]
+    note = ROUTINE_NOTES[findings[0].type.id]
+    fix = note.fix
+    if unprobed := [each for each in findings if "readinessProbe" in each.blames]:
+        if len(unprobed) < len(findings):
+            fix = "add a preStop sleep, and a readinessProbe where missing"
+        elif any("preStop" in each.suggestion for each in unprobed):
+            fix = "add a readinessProbe and a preStop sleep"
+        else:
+            fix = "add a readinessProbe"
+    return _Wording(note.problem, fix, {"": sorted(by_name)})
+
+
+def _word_one_pod(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
+    """Name the events that take the pods down, and advise by whether a workload holds state."""
+    counts = Counter(kind for some in by_name.values() for kind in {f.type.id for f in some})
+    events = [
+        (counts[kind], f"a {event}") for kind, event in ONE_POD_EVENTS.items() if counts[kind]
+    ]
+    common = " or ".join(event for count, event in events if count == len(by_name))
+    also = " also" * bool(common)
+    partial = ", ".join(f"{n:,}{also} in {event}" for n, event in events if n < len(by_name))
+    problem = f"{'has' if len(by_name) == 1 else 'have'} one pod and would be down"
+    problem += f" in {common}" * bool(common) + f" ({partial})" * bool(partial)
+    names: dict[str, list[str]] = {}
+    advice = []
+    for name, findings in sorted(by_name.items()):
+        own = " ".join(each.suggestion for each in findings)
+        holds_state = ACCEPT_OUTAGE in own and MAKE_ROOM not in own
+        names.setdefault("stateful" if holds_state else "stateless", []).append(name)
+        advice += [own] * (not holds_state)
+    if not advice:
+        return _Wording(problem, "accept it, or use the application's replication", names)
+    if len(names) > 1:
+        return _Wording(problem, "replicate the stateless, accept the rest", names)
+    if any(MAKE_ROOM in each for each in advice):
+        return _Wording(problem, "accept it, or make room for a second pod", names)
+    if all("maxSurge" in each for each in advice):
+        return _Wording(problem, "set maxSurge: 1, if two pods can run at once", names)
+    strategy = " with RollingUpdate" * any("RollingUpdate" in each for each in advice)
+    return _Wording(problem, f"run 2 replicas{strategy}, if stateless", names)
+
+
+def _statements(wording: _Wording, total: int) -> Iterator[str]:
+    """Yield ever shorter statements: all names, common prefixes written once, and fewer names."""
+    groups = wording.names
+    if total == 1:
+        yield from (f"{names[0]} {wording.problem}" for names in groups.values())
+        return
+
+    def statement(most: int, is_folded: bool) -> str:
+        parts = (
+            ", ".join(_fold(names[:most]) if is_folded else names[:most])
+            + f" and {len(names) - most:,} more" * (len(names) > most)
+            + f" ({label})" * (len(groups) > 1)
+            for label, names in groups.items()
+        )
+        return f"{total:,} workloads {wording.problem}: {', '.join(parts)}"
+
+    yield statement(total, is_folded=False)
+    yield from (statement(most, is_folded=True) for most in range(min(total, MAX_NAMES), 0, -1))
+
+
+def _fold(names: Sequence[str]) -> list[str]:
+    """Write the prefix that saves the most space once: ``shop-{api, web}``."""
+    prefixes = Counter(n[: at + 1] for n in names for at, c in enumerate(n[:-1]) if c in "-/")
+    prefix = max(prefixes, key=lambda each: (prefixes[each] - 1) * len(each), default="")
+    if prefixes[prefix] < 2:
+        return list(names)
+    endings = ", ".join(name.removeprefix(prefix) for name in names if name.startswith(prefix))
+    return [f"{prefix}{{{endings}}}", *_fold([n for n in names if not n.startswith(prefix)])]

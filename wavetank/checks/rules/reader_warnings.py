@@ -1,0 +1,60 @@
+"""Reports the reader's warnings, such as duplicate keys, as findings at their own lines."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.located_yaml import SourceLocation
+
+UNCHECKED_PATTERN = FindingType("pattern-not-understood", "Value is not checked against a pattern")
+ASSUMED_GATE = FindingType("feature-gate-assumed", "Field needs a feature gate")
+
+FIXES = {
+    UNCHECKED_PATTERN.id: "check the value with kubectl apply --dry-run=server",
+    ASSUMED_GATE.id: "enable the feature gate in the cluster, or remove the field",
+}
+"""The fixes of the warnings whose message does not end with one."""
+
+
+def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Yield a finding for each warning, about the object that contains its line."""
+    if not manifests.warnings:
+        return
+    documents: dict[tuple[str, int], list[tuple[SourceLocation, str]]] = {}
+    titled = (
+        *((each.place, each.title) for each in manifests.resources),
+        *zip(manifests.places, map(kind_and_key_of, manifests.objects), strict=False),
+    )
+    for place, title in titled:
+        documents.setdefault((place.file, place.document), []).append((place, title))
+    for warning in dict.fromkeys(manifests.warnings):
+        place, problem, fix = warning.place, warning.message, FIXES.get(warning.id)
+        if fix is None:
+            problem, _, fix = problem.rpartition("; ")
+        neighbours = documents.get((place.file, place.document), ())
+        above = (each for each in neighbours if each[0].line <= place.line)
+        owner, title = max(above, key=lambda each: each[0].line, default=(place, ""))
+        yield ManifestFinding(
+            warning.id,
+            (": ".join(filter(None, (title, place.path, problem))),),
+            "remove one of the two fields" if fix == "remove one" else fix,
+            Severity.NOTE if warning.id == UNCHECKED_PATTERN.id else Severity.WARNING,
+            about=title,
+            place=evolve(place, template=owner.template),
+        )
+
+
+FINDING_TYPES = (
+    FindingType("duplicate-key", "Field is set twice"),
+    FindingType("merge-overrides-key", "Merge key replaces a field"),
+    FindingType("boolean-key", "Field name is read as a boolean"),
+    UNCHECKED_PATTERN,
+    ASSUMED_GATE,
+)
+STATIC_CHECKS = (check_reader_warnings,)
