@@ -237,7 +237,7 @@ def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp
     path.write_text(huge)
     assert main(["check", str(path), "--no-save"]) == 3
     told = capsys.readouterr().out
-    assert "100,000 pods of Deployment web must be placed" in told
+    assert "100,000 pods of Deployment web need to run at once" in told
     assert (
         told.splitlines()[-1] == "undecided, the check is incomplete; nothing was simulated, seed 0"
     )

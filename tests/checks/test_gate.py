@@ -48,8 +48,9 @@ def test_errors_come_first_and_only_their_traces_are_saved(check):
     assert (code, list(dict.fromkeys(labels))) == (1, ["error", "warning", "note"])
     assert lines[0].endswith("[pdb-blocks-drain]")
     assert "minAvailable" in text.splitlines()[int(lines[1].removeprefix("  app.yaml:")) - 1]
-    (note,) = (line for line in lines if "[drain-outage]" in line)
-    assert note.startswith("note: app.yaml:") and "cart (and 1 more)" in note
+    (note,) = (line for line in lines if "one pod" in line)
+    assert note == "note: 2 workloads have one pod and would be down in a drain: cart, shop"
+    assert lines[lines.index(note) + 1].endswith("[drain-outage]")
     assert all(len(line) <= 120 for line in lines if "wavetank replay" not in line)
     (saved,) = Path("traces").iterdir()
     assert main(["replay", str(saved)]) == 1

@@ -74,7 +74,7 @@ def test_a_duplicate_json_key_is_a_warning():
 
 def test_commands_print_each_warning_once_to_standard_error(tmp_path, capsys):
     (tmp_path / "a.yaml").write_text(POD + "kind: Pod\n")
-    main(["check", str(tmp_path), "--budget", "1", "--no-save", "--format", "json"])
+    main(["feasible", str(tmp_path), "--format", "json"])
     output = capsys.readouterr()
     assert output.err.count("line 11: duplicate field 'kind' replaces the one on line 2") == 1
     assert json.loads(output.out)

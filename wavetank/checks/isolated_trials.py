@@ -20,6 +20,7 @@ from wavetank.inventory.workloads import (
     pod_of,
     scaler_of,
     selected_workloads,
+    with_pod_spec,
     with_replicas_at_most,
     workloads_of,
 )
@@ -126,10 +127,10 @@ def _budgets_with_workloads(manifests: Manifests) -> Iterator[tuple[Hashable, st
 
 def _unready_drain_trial(config: KubeConfig, budget: Any, workload: Workload) -> IsolatedTrial:
     """Return a trial that drains a node while the budget's pods never become ready."""
+    # An init container with a bad image would keep the pod Pending, which no budget protects.
+    owner = with_pod_spec(workload.as_scaled, evolve(workload.spec, init_containers=()))
     small = isolate_objects(
-        config,
-        (with_replicas_at_most(workload.as_scaled, MAX_EXTRA_REPLICAS), budget),
-        MAX_EXTRA_REPLICAS,
+        config, (with_replicas_at_most(owner, MAX_EXTRA_REPLICAS), budget), MAX_EXTRA_REPLICAS
     )
     images = {container.image for container in workload.spec.containers}
     small = evolve(small, bad_images=tuple(sorted(images)), warm_up=WARM_UP_ROUNDS)

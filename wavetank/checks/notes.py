@@ -31,7 +31,7 @@ ONE_POD_EVENTS = {
 
 INDENT = "  "
 
-MAX_OVERHANG = 50
+MAX_OVERHANG = 60
 """The columns by which the two lines of a note may exceed the width, rather than omit a name."""
 
 MAX_NAMES = 50
