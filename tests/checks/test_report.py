@@ -58,8 +58,10 @@ def note_lines(names, path="app.yaml"):
 
 
 def test_a_note_drops_its_path_before_its_name():
-    assert note_lines(["web"])[0].startswith("note: app.yaml:1: web would")
-    assert note_lines(["web"], "long/" * 30 + "app.yaml")[0].startswith("note: web would")
+    assert note_lines(["storefront"])[0].startswith("note: app.yaml:1: storefront would")
+    assert note_lines(["storefront"], "long/" * 30 + "a.yaml")[0].startswith(
+        "note: storefront would"
+    )
 
 
 def test_a_note_for_many_workloads_keeps_to_two_lines():

@@ -74,6 +74,9 @@ def test_a_duplicate_json_key_is_a_warning():
 
 def test_commands_print_each_warning_once_to_standard_error(tmp_path, capsys):
     (tmp_path / "a.yaml").write_text(POD + "kind: Pod\n")
+    (tmp_path / "b.yaml").write_text(
+        "{apiVersion: v1, kind: Node, metadata: {name: n1}, status: {allocatable: {pods: '9'}}}"
+    )
     main(["feasible", str(tmp_path), "--format", "json"])
     output = capsys.readouterr()
     assert output.err.count("line 11: duplicate field 'kind' replaces the one on line 2") == 1

@@ -102,8 +102,8 @@ class Manifests:
       excluded.
     - ``promised``: names of the Secrets that custom resources ask an operator to create.
     - ``stood_in``: the number of ReplicaSets that were converted from ReplicationControllers.
-    - ``warnings``: likely mistakes that kubectl accepts, such as duplicate keys. The command line
-      prints them to standard error.
+    - ``warnings``: likely mistakes that kubectl accepts, such as duplicate keys. ``check`` reports
+      them as findings; other commands print them to standard error.
     - ``resources``: every object whose kind is not built in, as it is written.
     - ``stand_ins``, ``problems``: what adapters have made of these (``adapters/translation.py``).
     """

@@ -260,7 +260,7 @@ def _trace(run: Run[Any]) -> Any:
 
 
 def _summary(run: Run[Any]) -> tuple[str, ...]:
-    lines = [line if len(line) < 160 else f"{line[:156]} ..." for line in summarize_run(run)]
+    lines = list(summarize_run(run))
     if len(lines) > MAX_SUMMARY_LINES:
         lines[1 : 2 - MAX_SUMMARY_LINES] = ["..."]
     return ("the old version is running", *lines)
