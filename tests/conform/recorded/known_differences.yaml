@@ -14,6 +14,15 @@
   model: Does not.
   recordings:
     fresh/apiserver_2701: {scopes-2701-14: [21, 24], services-2701-103: [24, 27], services-2701-125: [7]}
+    fresh/apiserver_2703:
+      services-2703-1: [13, 14, 18, 19, 23, 24, 25, 26]
+      services-2703-2: [4, 5, 6, 7, 8, 9, 10, 12, 13, 21]
+      services-2703-7: [21, 22, 25, 26, 27]
+      services-2703-20: [6, 7, 9, 10, 11, 12, 13, 15, 17, 20, 22, 25, 27]
+      services-2703-29: [12, 17, 18, 20, 21, 23, 24]
+    fresh/apiserver_2750:
+      services-2750-59: [12, 13, 14, 15, 16, 18, 19, 20, 22, 23, 24, 25]
+      services-2750-81: [15, 16, 17, 18, 19, 20, 21, 22, 24, 27]
 - kubernetes: Writes again after losing a race for an IP address, and for node ports that a Service named but never got.
   model: Does not write.
   recordings:
@@ -26,6 +35,8 @@
   model: Omits it.
   recordings:
     fresh/apiserver_2701: {services-2701-15: [17]}
+    fresh/apiserver_2703: {services-2703-1: [6]}
+    fresh/apiserver_2750: {services-2750-59: [11]}
 - kubernetes: Lets a Service that becomes `ExternalName` change `clusterIP` if it drops `clusterIPs`.
   model: Rejects it.
   recordings:
@@ -106,9 +117,29 @@
   model: Adds them.
   recordings:
     custom_1.34: {custom-stored-and-typed: [12]}
+- kubernetes: Polls for the last object of a terminating CustomResourceDefinition, so it finalizes the definition seconds later.
+  model: Finalizes it at once.
+  recordings:
+    fresh/apiserver_2750: {definitions-2750-61: [17, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34]}
+- kubernetes: Leaves a pod without a phase if a status update omits it.
+  model: Sets `Pending`.
+  recordings:
+    fresh/apiserver_2750: {kinds-2750-89: [12, 16, 18, 19, 21, 23, 26, 27]}
+- kubernetes: Reports a RoleBinding's subject without a name only as required.
+  model: Also reports it as invalid.
+  recordings:
+    fresh/apiserver_2750: {fields-2750-2: [12]}
 
 # -- Controllers
 
+- kubernetes: Removes a terminating namespace later after an overdue pod is gone, probably because its retries have backed off.
+  model: Removes it at once.
+  recordings:
+    fresh/cluster_2750: {namespaces-2750-0027: [4], namespaces-2750-0043: [4]}
+- kubernetes: Probably fires a StatefulSet's availability timer just after the snapshot, because repeated timers drift.
+  model: Fires it in the snapshot's second.
+  recordings:
+    fresh/cluster_2750: {sets-2750-0018: [3]}
 - kubernetes: Leaves `desired-replicas` on a ReplicaSet that it does not scale, and stops rolling out.
   model: Updates it and continues.
   recordings:
@@ -196,6 +227,10 @@
 
 # -- Scheduler
 
+- kubernetes: Gives freed capacity to another of two pending pods with equal priority.
+  model: Breaks the tie the other way.
+  recordings:
+    fresh/cluster_2750: {priorities-2750-0031: [5], priorities-2750-0047: [11]}
 - kubernetes: Does not requeue a pod for some events that satisfy its inter-pod affinity or anti-affinity.
   model: Requeues it.
   recordings:
