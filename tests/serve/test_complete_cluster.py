@@ -107,6 +107,16 @@ def test_zones_the_cordon_taint_and_the_budget_condition(client):
         assert condition["reason"] == reason
 
 
+def test_a_budget_whose_workload_is_gone_allows_nothing(client):
+    client.create("statefulsets", "web", spec=workload_spec())
+    budget = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}
+    client.create("poddisruptionbudgets", "web", spec=budget)
+    client.send("PATCH", "pods/web-0", {"metadata": {"finalizers": ["example.com/hold"]}})
+    client.send("DELETE", "statefulsets/web")
+    (condition,) = client.get("poddisruptionbudgets/web")["status"]["conditions"]
+    assert (condition["status"], condition["reason"]) == ("False", "SyncFailed")
+
+
 def test_hand_written_endpoints_are_mirrored(client):
     def mirrored():
         slices = client.get("endpointslices?labelSelector=kubernetes.io/service-name%3Ddb")["items"]

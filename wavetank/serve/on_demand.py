@@ -24,8 +24,8 @@ from wavetank.model.cluster.events import reports_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Observation
 from wavetank.model.worlds.served_cluster import bootstrap_objects
+from wavetank.serve.container_outputs import ContainerOutputs
 from wavetank.serve.event_recorder import EventRecorder
-from wavetank.serve.job_outputs import JobOutputs
 from wavetank.serve.unenforced import uncalled_webhooks, unenforced
 
 SYSTEM = "wavetank/system"
@@ -59,7 +59,7 @@ class OnDemand:
     def __init__(self, plane: ControlPlane, send: Callable[[Call], int]) -> None:
         self._send = send
         self._rules = plane.admission.rules if plane.admission else None
-        self._events, self._outputs = EventRecorder(), JobOutputs()
+        self._events, self._outputs = EventRecorder(), ContainerOutputs()
         self._bootstrapped: set[tuple[str, str, str]] = set()
         self._are_events_watched = self._pods_changed = False
         self._has_controllers = any(name.endswith("-controller") for name in plane.names)
@@ -77,7 +77,7 @@ class OnDemand:
             if seen.kind == Pod.kind:
                 self._pods_changed = True
                 was = seen.before and seen.before.status.phase
-                if seen.obj.status.phase == "Succeeded" != was:
+                if was == "Pending" and seen.obj.status.phase in ("Running", "Succeeded"):
                     self._outputs.add(seen.obj, plane)
             elif (seen.kind, seen.verb) == ("Namespace", "deleted"):
                 self._events.forget_namespace(seen.key)

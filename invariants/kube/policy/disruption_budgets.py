@@ -93,11 +93,16 @@ def a_budget_tells_what_can_be_spared(nothing: None, seen: Asked) -> Generator[s
         return
     if cached is None:
         return
-    is_fail_safe = budget.status == evolve(cached.status, disruptions_allowed=0)
+    is_fail_safe = _is_fail_safe(budget, cached)
     if is_fail_safe and not isinstance(budget.spec.min_available, int):
         return  # if the expected number of pods is unknown, no disruption is allowed
     if wrong := _find_sync_error(budget, cached, view):
         yield f"{seen.sentence()}: {wrong}"
+
+
+def _is_fail_safe(budget: PodDisruptionBudget, cached: PodDisruptionBudget) -> bool:
+    """Return whether a status keeps the cached counts but allows no disruption."""
+    return budget.status == evolve(cached.status, disruptions_allowed=0, rest=budget.status.rest)
 
 
 def _find_sync_error(budget: PodDisruptionBudget, cached: PodDisruptionBudget, view: View) -> str:

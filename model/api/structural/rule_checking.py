@@ -104,7 +104,7 @@ def _check(group: list[Any], scope: Mapping[str, Node]) -> None:
     """Check one bracketed part. ``current`` is the schema of the value so far, if it is known."""
     current, items = NOTHING_SAID, enumerate(group[1:], 1)
     for at, token in items:
-        following = group[at + 1] if at + 1 < len(group) else ""
+        following: Any = group[at + 1] if at + 1 < len(group) else ""
         is_call = isinstance(following, list) and following[0] == "("
         if isinstance(token, list):
             _check(token, scope)

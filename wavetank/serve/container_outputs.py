@@ -1,8 +1,8 @@
-"""Placeholders for the Secrets and ConfigMaps that a Job's container would have created.
+"""Placeholders for the Secrets and ConfigMaps that a container would have created.
 
 No container runs, so a chart whose hook generates a certificate would wait forever. An object
-counts as a Job's output if its pod succeeded, its command line or environment names the object, and
-its service account may create such objects.
+counts as the output of a pod that has run if the pod's command line or environment names it, and
+the pod's service account may create such objects.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any
 
 from wavetank.model.api.access import account_user_name
 from wavetank.model.api.carried import items_of, text_of
-from wavetank.model.api.meta import controller_of, names_in_key
+from wavetank.model.api.meta import names_in_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
@@ -24,20 +24,20 @@ _NAME = re.compile(r"[a-z0-9][-a-z0-9.]*")
 ANNOTATION = "wavetank.dev/placeholder-for"
 
 
-class JobOutputs:
-    """The objects that completed Jobs may have created."""
+class ContainerOutputs:
+    """The objects that pods may have created."""
 
     def __init__(self) -> None:
-        self._jobs: dict[tuple[str, str], str] = {}
+        self._creators: dict[tuple[str, str], str] = {}
 
     def __bool__(self) -> bool:
-        return bool(self._jobs)
+        return bool(self._creators)
 
     def add(self, pod: Pod, plane: ControlPlane) -> None:
-        """Remember the names that a pod which has just succeeded mentions."""
-        job, namespace = controller_of(pod), pod.metadata.namespace
+        """Remember the names that a pod which has just started mentions."""
+        namespace = pod.metadata.namespace
         names = set(_NAME.findall(" ".join(_arguments(pod))))
-        if job is None or job.kind != "Job" or not names:
+        if not names:
             return
         from wavetank.model.apiserver.authorization import impersonated  # slow to import
         from wavetank.model.apiserver.rbac import Access
@@ -45,27 +45,27 @@ class JobOutputs:
 
         account = text_of(pod.spec.rest, "serviceAccountName") or "default"
         user, policy = impersonated(account_user_name(namespace, account), []), policy_of(plane)
-        own = {(each.kind, each.key) for each in _references(pod)}
+        own = {(each.kind, each.key) for each in _references(pod) if not each.optional}
         for kind, resource in _RESOURCES.items():
             if policy.authorize(user, Access("create", "", resource, namespace)).allowed:
                 outputs = {(kind, f"{namespace}/{name}") for name in names} - own
-                self._jobs |= dict.fromkeys(outputs, job.name)
+                self._creators |= dict.fromkeys(outputs, pod.metadata.name)
 
     def needed(self, plane: ControlPlane) -> Iterator[tuple[str, dict[str, Any], str]]:
         """Yield the collection path, body and description of each output that a pod waits for."""
         keys: dict[tuple[str, str], set[str]] = defaultdict(set)
         for pod in plane.objects(Pod):
             for each in _references(pod) if pod.status.phase == "Pending" else ():
-                if (each.kind, each.key) in self._jobs and not each.optional:
+                if (each.kind, each.key) in self._creators and not each.optional:
                     keys[each.kind, each.key].update(each.entries)
         for (kind, key), entries in keys.items():
-            job, (namespace, name) = self._jobs.pop((kind, key)), names_in_key(key)
+            creator, (namespace, name) = self._creators.pop((kind, key)), names_in_key(key)
             if plane.object(kind, key) is None:
-                metadata = {"name": name, "annotations": {ANNOTATION: f"Job {job}"}}
+                metadata = {"name": name, "annotations": {ANNOTATION: f"Pod {creator}"}}
                 yield (
                     f"/api/v1/namespaces/{namespace}/{_RESOURCES[kind]}",
                     {"metadata": metadata, "data": dict.fromkeys(sorted(entries), "")},
-                    f"{kind} {key} is an empty placeholder: Job {job} would have created it",
+                    f"{kind} {key} is an empty placeholder: pod {creator} would create it",
                 )
 
 
