@@ -83,6 +83,19 @@ def test_an_ephemeral_volume_gets_a_claim_that_goes_with_its_pod(client):
     assert client.names("persistentvolumeclaims") == ["bad-tmp"]
 
 
+def test_pods_that_wait_for_a_volume_on_their_node_are_no_violation(client):
+    client.create("persistentvolumeclaims", "data", spec=CLAIM)
+    client.create("pods", "holder", spec=using("data") | {"nodeName": "n1"})
+    spec = using("data") | {"nodeName": "n2", "restartPolicy": "Never"}
+    client.create("jobs", "second", spec={"template": {"spec": spec}})
+    template = {"spec": CLAIM | {"storageClassName": "typo"}}
+    volume = {"name": "tmp", "ephemeral": {"volumeClaimTemplate": template}}
+    client.create("pods", "unbound", spec=pod_spec(nodeName="n3", volumes=[volume]))
+    client.session.pass_time(10)
+    phases = [each["status"]["phase"] for each in client.get("pods")["items"]]
+    assert phases == ["Running", "Pending", "Pending"]
+
+
 def test_a_reserved_volume_needs_the_access_modes_of_its_claim(client):
     volume = {"capacity": {"storage": "1Gi"}, "hostPath": {"path": "/d"}, "storageClassName": "s"}
     for name, mode in (("same", "ReadWriteOnce"), ("other", "ReadOnlyMany")):

@@ -40,6 +40,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
+from wavetank.invariants.kube.oracle.volumes import is_claim_unavailable
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.triggers import about
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
@@ -563,7 +564,8 @@ def a_job_comes_to_its_end(plane: ControlPlane) -> Iterator[str]:
     """A Job whose containers succeed eventually finishes, and its pods lose the tracking
     finalizer.
 
-    A CronJob may always have a Job that has only just started, so those need not finish.
+    A CronJob may always have a Job that has only just started, so those need not finish. Nor need
+    a Job whose pod cannot get a node or its volumes.
     """
     if JOB_CONTROLLER not in plane.processes:
         return
@@ -577,7 +579,9 @@ def a_job_comes_to_its_end(plane: ControlPlane) -> Iterator[str]:
                         f"Job {key_of(job)} has finished, but its pod {key_of(pod)} still has the "
                         f"finalizer {JOB_TRACKING_FINALIZER}"
                     )
-        elif _can_complete(plane, job) and not any(not pod.spec.node_name for pod in owned):
+        elif _can_complete(plane, job) and all(
+            pod.spec.node_name and not is_claim_unavailable(plane, pod) for pod in owned
+        ):
             yield f"Job {key_of(job)} has not completed, although its containers exit successfully"
 
 

@@ -40,7 +40,7 @@ from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
-from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.apiserver.requests import Delete, Get
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
@@ -90,12 +90,6 @@ def containers_start_with_what_they_need(
             )
 
 
-def _claim_names(spec: PodSpec) -> Iterator[str]:
-    for volume in (spec.rest.get("volumes") or ()) if spec.rest else ():
-        if volume.get("persistentVolumeClaim"):
-            yield volume["persistentVolumeClaim"]["claimName"]
-
-
 @eventually(
     "kube", source="Kubernetes documentation: ConfigMaps; Secrets", within=rounds_to_converge
 )
@@ -111,7 +105,7 @@ def who_has_what_it_needs_starts(plane: ControlPlane) -> Iterator[str]:
             pod = (
                 cached_pod_of(plane, node, sandbox) if held and sandbox.state == "running" else None
             )
-            if pod is None or any(_claim_names(pod.spec)):
+            if pod is None or claim_keys(pod):
                 continue
             if _has_dependencies(
                 plane, pod, sandbox, *pod.spec.init_containers, *pod.spec.containers
@@ -182,7 +176,7 @@ def containers_wait_only_for_missing_dependencies(
             if not has_started(run) and (run.state != "ended" or should_start(sync.pod, run))
         )
         run = next(unfinished, None)
-        if run is None or not run.held_up_by or any(_claim_names(sync.pod.spec)):
+        if run is None or not run.held_up_by or claim_keys(sync.pod):
             continue
         container = container_of(sync.pod, run.name)
         if (

@@ -69,6 +69,22 @@ def claim_keys(pod: Pod) -> list[str]:
     return [f"{pod.metadata.namespace}/{name}" for name in names]
 
 
+def is_claim_unavailable(plane: ControlPlane, pod: Pod) -> bool:
+    """Return whether a Pending pod's claim is not bound, or single-node and used on another."""
+    keys = claim_keys(pod) if pod.status.phase == "Pending" and has_volume_binder(plane) else ()
+    for key in keys:
+        claim = plane.object("PersistentVolumeClaim", key)
+        if claim is None or claim.status.phase != "Bound":
+            return True
+        if not any(mode.endswith("Many") for mode in access_modes(claim)) and any(
+            each.spec.node_name not in ("", pod.spec.node_name) and key in claim_keys(each)
+            for each in plane.objects(Pod.kind)
+            if not is_terminal(each)
+        ):
+            return True
+    return False
+
+
 def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> list[Node]:
     """Return the nodes on which the pod can use its volumes. An unusable claim excludes all."""
     if not pod.spec.rest.get("volumes"):
