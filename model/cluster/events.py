@@ -66,6 +66,10 @@ _CREATORS = {
 """By the kind of an owner: its controller, and the messages for a creation and a deletion."""
 
 
+REPORTED = frozenset({ApiEvent, Answered, ReconcileRan})
+"""The types of observation that can give an Event."""
+
+
 def reports_of(seen: Observation, plane: ControlPlane) -> Reports:
     """Yield the Events for an observation. ``plane`` is the state after its step."""
     if isinstance(seen, ApiEvent):

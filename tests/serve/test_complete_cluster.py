@@ -6,13 +6,14 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from attrs import evolve
 
 from tests.serve.api_client import Client, path_of, pod_spec, workload_spec
 from tests.support.real_programs import program
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest
 from wavetank.runs.run import state_digests
-from wavetank.serve.cluster import load_cluster_config, serving
+from wavetank.serve.cluster import empty_cluster, load_cluster_config, serving
 from wavetank.serve.recorded_session import requests_of
 from wavetank.serve.replicated import ReplicatedSession
 from wavetank.support.errors import BadInput
@@ -128,6 +129,15 @@ def test_a_budget_whose_workload_is_gone_allows_nothing(client):
     client.send("DELETE", "statefulsets/web")
     (condition,) = client.get("poddisruptionbudgets/web")["status"]["conditions"]
     assert (condition["status"], condition["reason"]) == ("False", "SyncFailed")
+
+
+def test_a_controller_that_was_idle_sees_the_pods_that_it_missed():
+    client = Client(evolve(empty_cluster(), watch_window=4))
+    for name in "abc":
+        client.create("pods", name, metadata={"labels": {"app": "web"}}, spec=pod_spec())
+    budget = {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}
+    client.create("poddisruptionbudgets", "web", spec=budget)
+    assert client.get("poddisruptionbudgets/web")["status"]["currentHealthy"] == 3
 
 
 def test_hand_written_endpoints_are_mirrored(client):

@@ -20,7 +20,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.events import reports_of
+from wavetank.model.cluster.events import REPORTED, reports_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Observation
 from wavetank.model.worlds.served_cluster import bootstrap_objects
@@ -70,6 +70,8 @@ class OnDemand:
     def observe(self, observations: Iterable[Observation], plane: ControlPlane) -> None:
         """Take note of a step's observations."""
         for seen in observations:
+            if type(seen) not in REPORTED:
+                continue
             for report in reports_of(seen, plane):
                 self._events.record(report, plane.clock)
             if not isinstance(seen, ApiEvent):

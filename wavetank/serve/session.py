@@ -20,7 +20,6 @@ from wavetank.invariants.applicability import applicable_to
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
-from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.pod import Pod
@@ -45,13 +44,9 @@ from wavetank.model.cluster.containers import BecomeReady, FinishContainer, Stop
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.servers import Compact, ServerReceives
 from wavetank.model.cluster.work import CatchUp, Relist
-from wavetank.model.controllers.attach_detach import ATTACH_DETACH
-from wavetank.model.controllers.binding import BINDER
-from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUMES
 from wavetank.model.controllers.job.time_to_live import TIME_TO_LIVE
 from wavetank.model.controllers.node_lifecycle import MONITOR
 from wavetank.model.controllers.pod_garbage import SWEEP
-from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import HEARTBEAT
 from wavetank.model.kubelet.probing import is_before_its_probes
@@ -61,6 +56,7 @@ from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Tr
 from wavetank.runs.run import Run
 from wavetank.runs.step_failures import EVERY_STEP_ENDS
 from wavetank.serve.fault_schedule import InjectedFault
+from wavetank.serve.idle_controllers import MAY_LAG, idle_for
 from wavetank.serve.on_demand import OnDemand
 from wavetank.traces.record import build_trace, describe_provenance
 from wavetank.traces.saving import save_traces
@@ -73,12 +69,6 @@ if TYPE_CHECKING:
 
 MAX_SETTLE_ROUNDS = 100
 """Maximum number of catch-up rounds. Two controllers that undo each other never settle."""
-
-
-VOLUME_CONTROLLERS = frozenset(
-    each.name for each in (ATTACH_DETACH, BINDER, CLAIM_PROTECTION, EPHEMERAL_VOLUMES)
-)
-"""Controllers that have no work for a pod without claims, and may receive its events late."""
 
 
 def informers_to_relist(plane: ControlPlane) -> tuple[str, ...]:
@@ -107,11 +97,11 @@ def affected_processes(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
     watching: set[ProcessName] = set()
     for event in plane.store.events_after(told):
         obj = event.current.value
-        lacks_claims = isinstance(obj, Pod) and not any(claims_of(obj))
+        idle = idle_for(obj, plane.cache_for(CLIENTS)) if isinstance(obj, Pod) else None
         watching.update(informers.get(EVERYTHING, ()))
         for stream in streams_of(obj):
             watchers = informers.get(stream, ())
-            watching.update(set(watchers) - VOLUME_CONTROLLERS if lacks_claims else watchers)
+            watching.update(set(watchers) - idle if idle else watchers)
     return [
         name
         for name, process in ((name, plane.processes[name]) for name in plane.names)
@@ -317,7 +307,7 @@ class Session:
             plane = self.plane
             revision = plane.store.revision
             for name in affected_processes(plane, idle_at):
-                if name in VOLUME_CONTROLLERS and not self.plane.is_watching(name, Pod.kind):
+                if name in MAY_LAG and not self.plane.is_watching(name, Pod.kind):
                     self.take(Relist(f"{name}/{Pod.kind}"))
                 if not (self._holds_jobs and name == TIME_TO_LIVE.name):
                     self.catch_up(name)
