@@ -242,7 +242,7 @@ def test_a_secret_is_base64() -> None:
     secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\ndata: {key: %s}\n"
     (good,) = read(secret % "YQ==").objects
     assert good.data["key"] == "YQ=="
-    with pytest.raises(BadInput, match=r"line 4: data\.key: expected base64, found 'a'"):
+    with pytest.raises(BadInput, match=r"line 4: data\.key: expected base64; encode the value"):
         read(secret % "a")
 
 

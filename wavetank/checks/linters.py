@@ -187,3 +187,16 @@ def linter_verdicts(causes: Iterable[ManifestFinding], *, is_whole: bool) -> dic
     for cause in causes:
         found |= dict.fromkeys(confirmed_linter_checks(cause), f"{CONFIRMED}: {cause.name}")
     return dict(sorted(found.items()))
+
+
+FORMER_NAMES = {
+    "polaris/pdbMinAvailableGreaterThanHPAMinReplicas": (
+        "polaris/pdbMinAvailableGreaterThanOrEqualToHPAMinReplicas"
+    ),
+}
+"""The former name of each check that its linter has renamed. JSON output keeps both as keys."""
+
+
+def with_former_names(verdicts: Mapping[str, str]) -> dict[str, str]:
+    """Return the verdicts, with those of renamed checks also under their former names."""
+    return {**verdicts, **{old: verdicts[new] for new, old in FORMER_NAMES.items()}}

@@ -22,7 +22,12 @@ from wavetank.checks.config_file import CONFIG_NAME, find_config, read_config
 from wavetank.checks.findings import FAIL_LEVELS, ManifestFinding, Severity
 from wavetank.checks.formats import format_junit, format_sarif
 from wavetank.checks.hunt_options import DEFAULT_STEPS, THOROUGH_STEPS, HuntOptions
-from wavetank.checks.linters import HARMLESS, confirmed_linter_checks, linter_verdicts
+from wavetank.checks.linters import (
+    HARMLESS,
+    confirmed_linter_checks,
+    linter_verdicts,
+    with_former_names,
+)
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import CheckResult, check
 from wavetank.checks.upgrade.plan import TOOLS
@@ -311,7 +316,7 @@ def _format_json(checked: CheckResult, kept: SaveResult) -> str:
             }
             for trace in result.traces
         ],
-        "linters": _linter_verdicts(checked),
+        "linters": with_former_names(_linter_verdicts(checked)),
         "saved": [str(path) for path in kept.saved],
     }
     return json.dumps(data, indent=2)

@@ -6,9 +6,6 @@ import json
 import re
 from pathlib import Path
 
-from wavetank.support.errors import BadInput
-from wavetank.support.input_files import read_bytes
-
 TRACE_MARK = '"format": "wavetank trace"'
 """The field that identifies a trace, as wavetank writes it."""
 
@@ -22,6 +19,9 @@ def is_trace_file(path: Path) -> bool:
     A damaged trace must fail as a test and not vanish. A file that is not valid JSON therefore
     counts if it begins like a trace or is named like one.
     """
+    from wavetank.support.errors import BadInput
+    from wavetank.support.input_files import read_bytes
+
     try:
         content = read_bytes(path)
     except BadInput:

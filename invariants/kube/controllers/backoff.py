@@ -55,7 +55,8 @@ NO_RETRIES = Retries()
 
 def _with_response(retries: Retries, before: ControlPlane, seen: Answered) -> Retries:
     request, response = seen.request, seen.response
-    programs = before.processes[seen.process].running.values()
+    process = before.processes.get(seen.process)
+    programs = () if process is None else process.running.values()
     sender = next((each for each in programs if each.request is request), None)
     if sender is None or not sender.waiting.program.startswith(BUILT_IN_PROGRAMS):
         return retries

@@ -27,6 +27,7 @@ READS_A_FIELD = {
     "key_of",
     "kind_named",
     "once",
+    "parse_amount",
     "parse_quantity",
     "parse_time",
     "process_and_stream",
