@@ -59,7 +59,7 @@ def test_saving_an_old_trace_again_keeps_it_valid_and_rebasing_gives_format_2():
         old = read_trace(only(release, "kube-G3-*"))
         assert load_trace(dump_trace(old), "x.json") == old
     new = rebase(read_trace(only(SECOND, "raft-R3-match*")))
-    assert json.loads(dump_trace(new))["version"] == 2
+    assert json.loads(dump_trace(new))["version"] == 3
 
 
 def test_the_present_traces_are_format_2():

@@ -63,7 +63,7 @@ BAD = {
     "empty": ("", "truncated"),
     "a list": ("[]", "not a trace"),
     "foreign": ('{"apiVersion": "v1", "kind": "Pod"}', "not a trace"),
-    "newer": (_changed(version=3), "$.version: 3; this wavetank reads versions 1 to 2"),
+    "newer": (_changed(version=4), "$.version: 4; this wavetank reads versions 1 to 3"),
     "no version": (_without("version"), "$.version"),
     "unknown field": (_changed(evidense=[]), "$.evidense: unknown field; did you mean 'evidence'"),
     "missing field": (_without("evidence"), "$.evidence: the field is missing"),

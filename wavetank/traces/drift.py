@@ -1,8 +1,8 @@
 """Drift detection: compares the states of a replay with the digests saved in its trace.
 
-The digests of format 2 contain no module paths. Those of format 1 contain ``module:function`` for
-each suspended program, as it was named when the trace was saved. A state therefore matches a
-format 1 digest if it does so under any names that its programs may have had.
+Only the digests of format 1 contain module paths: ``module:function`` for each suspended program,
+as it was named when the trace was saved. A state therefore matches a format 1 digest if it does so
+under any names that its programs may have had.
 """
 
 from __future__ import annotations

@@ -13,8 +13,12 @@ from attrs import field
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
-TRACE_VERSION = 2
-"""The format of new traces. Format 1 differs in its digests, which include module paths."""
+TRACE_VERSION = 3
+"""The format of new traces.
+
+Format 2 lacks some settings and actions, such as a request's user and webhook answers. Format 1
+also differs in its digests, which include module paths.
+"""
 
 
 @frozen
