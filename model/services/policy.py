@@ -7,7 +7,8 @@ translated, so they see the pod's port.
 
 A peer can be partly unknown. A connection is then denied only if it is denied whatever the unknown
 parts are. Network plugins differ on pods with ``hostNetwork``, so these are unknown peers. A policy
-takes effect as soon as it is stored, and does not cut open connections.
+takes effect as soon as it is stored, and does not cut open connections. A pod can always reach
+itself; ``cluster/traffic.py`` applies that exception.
 """
 
 from __future__ import annotations

@@ -74,8 +74,21 @@ CERTIFICATE = [obj("Secret", "tls"), gateway(EDGE, **TLS)]
 REFERENCE = {"template": None, "workloadRef": {"kind": "Deployment", "name": "base"}}
 ROUTING = {"nginx": {"stableIngress": "web"}}
 NGINX = {"canary": {"stableService": "web", "canaryService": "next", "trafficRouting": ROUTING}}
+LABELLED = {"canary": {"canaryService": "web", "canaryMetadata": {"labels": {"role": "new"}}}}
 
 FAULTS = {
+    "canary label": (
+        [rollout(LABELLED), service(selector={"app": "web", "role": "new"})],
+        "argo-rollout-invalid",
+        "in canaryMetadata but not in the pod template",
+    ),
+    "dynamic scale": (
+        [rollout({"canary": {"dynamicStableScale": True}})],
+        "argo-rollout-invalid",
+        "without traffic routing",
+    ),
+    "target kind": ([workload(kind="StatefulSet"), scaled()], "hpa-target-missing", "StatefulSet"),
+    "target is a Rollout": ([rollout(), scaled()], "hpa-target-missing", "targets a Deployment"),
     "budget": ([rollout(), BUDGET], "pdb-blocks-drain", "pods of Rollout web"),
     "strategy": ([rollout({"canary": {}} | BLUE_GREEN), service()], "argo-rollout-invalid", "two"),
     "label": ([rollout(BLUE_GREEN), service(selector={"a": "b"})], "argo-rollout-invalid", "a=b"),
@@ -136,12 +149,11 @@ FAULTS = {
 SOUND = {
     "blue-green": [rollout(BLUE_GREEN), service(), autoscaler("Rollout")],
     "workloadRef": [workload("base", replicas=0), rollout(**REFERENCE), service()],
-    "canary labels": [
-        rollout(
-            {"canary": {"canaryService": "web", "canaryMetadata": {"labels": {"role": "new"}}}}
-        ),
-        service(selector={"app": "web", "role": "new"}),
+    "canary labels": [rollout(LABELLED), service()],
+    "ping-pong": [
+        rollout({"canary": {"pingPong": {"pingService": "a"}, "trafficRouting": {"istio": {}}}})
     ],
+    "cpu trigger of a Rollout": [rollout(), scaled(kind="Rollout", minReplicaCount=0)],
     "worker": [workload(), scaled([QUEUE], minReplicaCount=0)],
     "ScaledJob": [
         obj("ScaledJob", "j", "keda.sh/v1alpha1", spec={"jobTargetRef": {"template": template()}})
@@ -178,6 +190,13 @@ def test_a_fault_names_the_custom_resource(name, tmp_path):
 @pytest.mark.parametrize("name", SOUND)
 def test_a_sound_input_is_silent(name, tmp_path):
     assert [each.story for each in findings(read(tmp_path, SOUND[name]))] == []
+
+
+def test_the_active_service_is_not_suggested_as_the_preview(tmp_path):
+    strategy = {"blueGreen": {"activeService": "web-active", "previewService": "web-preview"}}
+    (found,) = findings(read(tmp_path, [rollout(strategy), service("web-active")]))
+    assert "web-preview" in found.story[0]
+    assert "web-active" not in found.story[0]
 
 
 @pytest.mark.parametrize(("cpu", "fits"), [(1.5, False), (2, True)])

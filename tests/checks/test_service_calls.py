@@ -7,7 +7,7 @@ from wavetank.checks.reproduction import reproduce_finding
 from wavetank.inventory.configuration import build_kube_config
 
 MISSING, PORT = "wrong called-service-missing", "wrong called-port-missing"
-NO_DNS = "warning dns-policy-hides-services"
+NO_DNS, OWN_DNS = "wrong dns-policy-hides-services", "warning dns-policy-hides-services"
 CALL = {"ORDERS_URL": "http://orders"}
 
 
@@ -37,13 +37,16 @@ CALL = {"ORDERS_URL": "http://orders"}
         ({"env": {"A_URL": "redis://cache"}}, "note called-service-external"),
         ({"env": CALL, "pod": {"dnsPolicy": "Default"}}, NO_DNS),
         ({"env": CALL, "pod": {"hostNetwork": True}}, NO_DNS),
+        ({"env": {"A": "orders.shop.svc.cluster.local"}, "pod": {"dnsPolicy": "Default"}}, OWN_DNS),
+        ({"wait": "until nc -z orders.old.svc 80; do :; done"}, MISSING),
+        ({"env": {"A_URL": "http://orders.old.svc"}}, "warning called-service-missing"),
         ({"env": CALL, "pod": {"hostNetwork": True, "dnsPolicy": "ClusterFirstWithHostNet"}}, None),
         (
             {
                 "env": CALL,
                 "pod": {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["10.0.0.10"]}},
             },
-            NO_DNS,
+            OWN_DNS,
         ),
         ({"wait": "until nc -z -w 2 orders 80; do echo 'no orders:81'; sleep 1; done"}, None),
         ({"wait": "until nc -z -w 2 orders 8080; do sleep 1; done"}, PORT),
@@ -55,6 +58,38 @@ CALL = {"ORDERS_URL": "http://orders"}
 )
 def test_call(tmp_path, caller, expected):
     assert verdicts(tmp_path, *ORDERS, app("web", **caller)) == [expected] * bool(expected)
+
+
+@pytest.mark.parametrize(
+    ("image", "env", "expected"),
+    [
+        ("postgres:17", {"DB_HOST": "prod-web-db"}, MISSING),
+        ("postgres:17", {"DB_HOST": "prod-web-db:80"}, MISSING),
+        ("postgres:17", {"DB_HOST": "db"}, "warning called-service-missing"),
+        ("app:1", {"DB_HOST": "prod-web-db"}, "warning called-service-missing"),
+        ("postgres:17", {"DB_HOST": "prod-web-db", "OTHER_HOST": "prod-db"}, None),
+        ("postgres:17", {"DB_HOST": "prod-web-db:81"}, "note called-service-external"),
+        ("postgres:17", {"DB_HOST": "test-web-db"}, None),
+    ],
+)
+def test_a_name_with_more_or_fewer_words(tmp_path, image, env, expected):
+    objects = app("prod-db", image=image), service("prod-db"), app("web", env=env)
+    assert verdicts(tmp_path, *objects) == [expected] * bool(expected)
+
+
+def test_a_wrong_port_is_blamed_on_its_own_variable(tmp_path):
+    env = {"PORT": "8080", "ORDERS_HOST": "orders", "ORDERS_PORT": "8080"}
+    (found,) = findings(read(tmp_path, *ORDERS, app("web", env=env)))
+    assert "ORDERS_PORT" in found.story[0]
+    assert found.field_path.endswith("env[2]")
+
+
+@pytest.mark.parametrize(("url", "notes"), [("http://loki:3100/push", 1), ("http://upstream", 0)])
+def test_an_absent_service_in_a_mounted_file_is_a_note(tmp_path, url, notes):
+    settings = obj("v1", "ConfigMap", "logs", data={"logs.conf": f"Url {url}"})
+    pod = {"volumes": [{"name": "c", "configMap": {"name": "logs"}}]}
+    caller = app("web", pod=pod, volumeMounts=[{"name": "c", "mountPath": "/etc/logs"}])
+    assert verdicts(tmp_path, settings, caller) == ["note called-service-external"] * notes
 
 
 def test_an_external_name_is_followed(tmp_path):

@@ -176,7 +176,7 @@ FINDING_TYPES = (
     ),
     FindingType(
         "hpa-target-missing",
-        "HorizontalPodAutoscaler target is missing",
+        "Autoscaler target is missing",
         "an autoscaler scales nothing",
     ),
     FindingType(

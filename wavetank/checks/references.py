@@ -51,13 +51,19 @@ def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
             target.kind in SCALABLE_KINDS
             and f"{target.kind} {meta.namespace}/{target.name}" not in present
         ):
+            kinds = (k for k in SCALABLE_KINDS if f"{k} {meta.namespace}/{target.name}" in present)
+            kind = next(kinds, "")
             yield ManifestFinding(
                 "an autoscaler scales nothing",
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} targets "
-                    f"{target.kind} {target.name}, which is not in the manifests",
+                    f"{target.kind} {target.name}, which is not in the manifests"
+                    + f"; there is a {kind} of that name"
+                    * bool(kind),
                 ),
-                "set scaleTargetRef to an existing workload",
+                f"set kind: {kind} in scaleTargetRef"
+                if kind
+                else "set scaleTargetRef to an existing workload",
                 about=kind_and_key_of(scaler),
                 experiment=Experiment(more_load_brings_more_pods, (scaler,)),
             )

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
 from wavetank.inventory.addresses import Address, in_command, in_setting, in_text, split_commands
@@ -38,6 +39,7 @@ class Call(NamedTuple):
     - ``field_path``: the field within the caller's object.
     - ``blocks``: an init container waits for the address, so the pod cannot start without it.
     - ``in_file``: it is in a mounted file, of which the program may use only a part.
+    - ``port_source``: ``where`` and ``field_path`` of the port, if a separate variable sets it.
     """
 
     caller: Workload
@@ -47,6 +49,7 @@ class Call(NamedTuple):
     field_path: str
     blocks: bool = False
     in_file: bool = False
+    port_source: tuple[str, str] | None = None
 
     @property
     def is_imported(self) -> bool:
@@ -96,15 +99,20 @@ def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
             path = f"{pod_spec_path(workload)}.{field}[{number}]"
             is_init = field == "initContainers" and container.restart_policy != "Always"
             yield from _in_container(manifests, workload, container, path, is_init)
+    for name, config_map, text in mounted_files(manifests, workload):
+        where, path = f"{name} of {config_map}", f"{pod_spec_path(workload)}.volumes"
+        for address in in_text(text, bare=False):
+            address = Address(address.host) if address.is_implied else address
+            yield Call(workload, spec.containers[0], address, where, path, in_file=True)
+
+
+def mounted_files(manifests: Manifests, workload: Workload) -> Iterator[tuple[str, str, str]]:
+    """Yield (key, ConfigMap, text without comments) for each mounted file, except JSON data."""
     for reference in dict.fromkeys(in_volumes(template_pod(workload))):
         files = _config_maps(manifests).get(reference.key, {})
         for name in (reference.entries or files) if reference.kind == "ConfigMap" else ():
             text = files.get(name, "")[:MAX_TEXT] if not name.endswith(".json") else ""
-            text = re.sub(r"(?m)(^|\s)(#|//|;).*", "", text)
-            where, path = f"{name} of {reference.name}", f"{pod_spec_path(workload)}.volumes"
-            for address in in_text(text, bare=False):
-                address = Address(address.host) if address.is_implied else address
-                yield Call(workload, spec.containers[0], address, where, path, in_file=True)
+            yield name, reference.name, re.sub(r"(?m)(^|\s)(#|//|;).*", "", text)
 
 
 def _in_container(
@@ -115,7 +123,11 @@ def _in_container(
         blocks = is_init and name.startswith("WAIT_")
         for address in in_setting(name, variables):
             at = f"{path}.{fields[name]}"
-            yield Call(workload, container, address, f"variable {name}", at, blocks)
+            call = Call(workload, container, address, f"variable {name}", at, blocks)
+            if port := _port_variable(name, address, variables):
+                where = f"variables {name} and {port}"
+                call = call._replace(port_source=(where, f"{path}.{fields[port]}"))
+            yield call
     script = script_of(manifests, workload, container)
     commands = list(split_commands(script))
     blocks = is_init and (len(commands) == 1 or waits(container, script))
@@ -123,6 +135,14 @@ def _in_container(
     path += ".args" if container.rest.get("args") else ".command"
     for words in commands:
         yield from (Call(workload, container, a, where, path, blocks) for a in in_command(words))
+
+
+def _port_variable(name: str, address: Address, variables: Mapping[str, str]) -> str:
+    """Return the variable that gives its port to the address in variable ``name``, or ""."""
+    if not address.port or address.is_implied or f":{address.port}" in variables[name]:
+        return ""
+    ports = [k for k, v in variables.items() if "port" in k.lower() and v == str(address.port)]
+    return max(ports, key=lambda each: SequenceMatcher(None, each, name).ratio(), default="")
 
 
 def waits(container: Container, script: str) -> bool:

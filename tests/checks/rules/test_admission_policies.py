@@ -123,6 +123,13 @@ def dumped_pod(name, *conditions):
     return pod | {"status": {"phase": "Running", "conditions": listed}}
 
 
+def target_group(target_type="ip"):
+    fields = {"serviceRef": {"name": "web", "port": 443}, "targetType": target_type}
+    return obj("elbv2.k8s.aws/v1beta1", "TargetGroupBinding", "web", spec=fields)
+
+
+NAMED_ROLE = role(verbs="get update", resourceNames=["a"])
+NAMED_ROLE["rules"] += role(verbs="create")["rules"]
 SERVED = [deployment(), service()]
 OTHER = [deployment("other", space="policy"), service("other", "policy")]
 GRANTED = [account(), role(), binding()]
@@ -176,9 +183,39 @@ FAULTS = {
         "may not get, create, update leases",
     ),
     "lease of another name": (
-        [account(), role(resourceNames=["a"]), binding(), operator("--election-id=b")],
+        [account(), NAMED_ROLE, binding(), operator("--election-id=b")],
         WARNING,
-        "Lease b",
+        "resourceNames in Role shop/worker lack b",
+    ),
+    "create limited to a name": (
+        [account(), role(resourceNames=["a"]), binding(), operator("--leader-elect")],
+        ERROR,
+        "never match a create request",
+    ),
+    "lease rule without update": (
+        [account(), role(verbs="get create"), binding(), operator("--leader-elect")],
+        ERROR,
+        "lacks update",
+    ),
+    "lease rule in the core group": (
+        [account(), role(group=""), binding(), operator("--leader-elect")],
+        ERROR,
+        "another API group",
+    ),
+    "lease in another namespace of the input": (
+        [*GRANTED, namespace("locks"), operator("--leader-election-namespace=locks")],
+        ERROR,
+        "only in namespace shop",
+    ),
+    "gate of another TargetGroupBinding": (
+        [gated("target-health.elbv2.k8s.aws/old"), service(), target_group()],
+        WARNING,
+        "that of its Service is web",
+    ),
+    "gate of a TargetGroupBinding for nodes": (
+        [gated("target-health.elbv2.k8s.aws/web"), service(), target_group("instance")],
+        WARNING,
+        "targetType: instance",
     ),
     "lease by configuration file": (
         [*GRANTED, CONFIGURATION, operator("--config=/etc/a.yaml", volumes=MOUNTED)],
@@ -272,6 +309,11 @@ CORRECT = {
         *(*OTHER, webhook("other", space="policy", **excluding("policy"))),
     ],
     "well-known gate": [gated("target-health.elbv2.k8s.aws/web")],
+    "bound gate": [gated("target-health.elbv2.k8s.aws/web"), service(), target_group()],
+    "account that an operator creates": [
+        *(account(), role(), binding(subject=("shop", "logs-collector"))),
+        obj("example.com/v1", "Collector", "logs", spec={}),
+    ],
     "included controller": [
         gated(),
         account(),
@@ -295,6 +337,20 @@ def test_a_fault_is_reported_once_with_its_cause(name, tmp_path):
 @pytest.mark.parametrize("name", CORRECT)
 def test_correct_input_is_silent(name, tmp_path):
     assert findings(tmp_path, CORRECT[name]) == []
+
+
+def test_a_subject_in_the_wrong_namespace_stops_a_leader_election(tmp_path):
+    objects = [account(), role(), binding(subject=("old", "robot")), operator("--leader-elect")]
+    (error,) = [each for each in findings(tmp_path, objects) if each.weight is ERROR]
+    assert error.suggestion == "set the subject's namespace to shop"
+
+
+def test_an_account_with_its_own_binding_is_not_suggested(tmp_path):
+    other = binding(subject=("shop", "robo-workflow-runner"))
+    other["metadata"]["name"] = "other"
+    (found,) = findings(tmp_path, [*GRANTED, other])
+    assert found.weight is NOTE
+    assert "did you mean" not in found.story[0]
 
 
 def test_check_reports_rejected_pods_once(tmp_path):

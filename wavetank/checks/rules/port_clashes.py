@@ -25,6 +25,7 @@ from wavetank.inventory.container_settings import (
 )
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.machines.behaviour import Behaviour
 
@@ -41,6 +42,13 @@ _LISTENS = re.compile(
 )
 """Matches ``--listen-address=:8080``, ``nc -l -p 8080`` and the like."""
 
+_OWN_PORT = re.compile(
+    r"(?<!\S)-*((?:health|probe|liveness|readiness|metrics|admin|status|listen)[\w.-]*"
+    r"(?:port|addr|address))[= ](?:0\.0\.0\.0)?:?(\d{2,5})(?!\S)",
+    re.IGNORECASE,
+)
+"""Matches ``HEALTH_PORT=8080``, ``--metrics-addr=:8080`` and the like."""
+
 
 def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect the pods in which two containers list or listen on the same port."""
@@ -49,8 +57,15 @@ def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
         if len(containers) < 2:
             continue
         ports = {each.name: _ports_of(manifests, workload, each) for _, each in containers}
+        served = {each.name: _served_ports(manifests, workload, each) for _, each in containers}
+        containers.sort(key=lambda each: not each[1].ports)  # a declared port should stay
         for (_, first), (path, second) in combinations(containers, 2):
             ours, theirs = ports[first.name], ports[second.name]
+            shared = served[first.name].keys() & served[second.name].keys()
+            ours, theirs = (
+                known | {port: True for name, port in served[each].items() if name not in shared}
+                for known, each in ((ours, first.name), (theirs, second.name))
+            )
             if _port_variables(first) != _port_variables(second):  # not a shared block of settings
                 ours, theirs = _port_variables(first) | ours, _port_variables(second) | theirs
             is_twin = evolve(first, name=second.name) == second
@@ -69,19 +84,38 @@ def _port_variables(container: Container) -> dict[Port, bool]:
     }
 
 
-def _ports_of(manifests: Manifests, workload: Workload, container: Container) -> dict[Port, bool]:
-    """Return the container's ports, each with whether more than ``ports`` says that it is open."""
+def _served_ports(
+    manifests: Manifests, workload: Workload, container: Container
+) -> dict[str, Port]:
+    """Return, by setting, the ports that a container is given for itself and is probed on.
+
+    A probe alone is no evidence, because it may ask another container of the pod.
+    """
+    found = _OWN_PORT.findall(_settings_of(manifests, workload, container))
+    probed = _probed_ports(container)
+    return {f"{name}={port}": (int(port), "TCP") for name, port in found if int(port) in probed}
+
+
+def _settings_of(manifests: Manifests, workload: Workload, container: Container) -> str:
     environment = environment_of(manifests, workload.namespace, container)
-    settings = " ".join((command_line_of(container), *map("=".join, environment.items())))
-    behaviour = declared_behaviours(workload).get(container.name, Behaviour())
-    bound = {*map(int, _LISTENS.findall(settings)), *behaviour.ports, *behaviour.binds} - {0}
-    probes = (container.readiness_probe, container.liveness_probe)
-    probed = {
+    return " ".join((command_line_of(container), *map("=".join, environment.items())))
+
+
+def _probed_ports(container: Container) -> set[int | str]:
+    probes = [each.rest for each in (container.readiness_probe, container.liveness_probe) if each]
+    return {
         handler.get("port")
-        for probe in filter(None, probes)
-        for handler in map(probe.rest.get, ("httpGet", "tcpSocket", "grpc"))
+        for probe in (*probes, within(container.rest, "startupProbe"))
+        for handler in map(probe.get, ("httpGet", "tcpSocket", "grpc"))
         if handler
     }
+
+
+def _ports_of(manifests: Manifests, workload: Workload, container: Container) -> dict[Port, bool]:
+    """Return the container's ports, each with whether more than ``ports`` says that it is open."""
+    settings, probed = _settings_of(manifests, workload, container), _probed_ports(container)
+    behaviour = declared_behaviours(workload).get(container.name, Behaviour())
+    bound = {*map(int, _LISTENS.findall(settings)), *behaviour.ports, *behaviour.binds} - {0}
     listed = {
         (each.container_port, each.protocol): bool(
             probed & {each.container_port, each.name}

@@ -12,9 +12,11 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rollouts import services_of
 from wavetank.checks.scripted_pods import annotations_of
 from wavetank.invariants.operations.object_intent import what_is_asked_for_runs
+from wavetank.inventory.calls import mounted_files
 from wavetank.inventory.container_settings import command_line_of, environment_of, image_name_of
 from wavetank.inventory.workloads import Workload, kind_and_key_of, workloads_of
 from wavetank.manifests import Manifests
+from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.cluster.containers import PODS_NEEDED
 from wavetank.model.frozen_map import FrozenMap
@@ -39,6 +41,12 @@ _NEEDS_PEERS = re.compile(
 )
 """Matches settings with which a member cannot bootstrap alone."""
 
+_JETSTREAM = re.compile(
+    r"""(?<!\S)--?(js|jetstream)(?!\S)"""
+    r"""|\bjetstream"?\s*[:=]?\s*(\{(?![^}]*\benabled?"?\W+false)|"?enabled?\b|true)"""
+)
+"""Matches the settings that turn on NATS JetStream."""
+
 
 def suspect_quorums(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect ordered starts, and headless Services that hide the members that are not ready."""
@@ -57,7 +65,10 @@ def _handler(probe: Probe | None) -> list[Any]:
 
 
 def _needs_quorum(manifests: Manifests, workload: Workload, container: Container) -> bool | None:
-    """Return True if an annotation says so, False if the probe suggests it, and otherwise None."""
+    """Return True if that is declared or known, False if the probe suggests it, or else None."""
+    settings = _settings_of(manifests, workload, container)
+    if _needs_meta_leader(workload, container, settings):
+        return not re.search(r"\b(gateway|leafnodes)\b", settings)  # other clusters may vote
     if container.readiness_probe is None:
         return None
     annotations, handler = annotations_of(workload), _handler(container.readiness_probe)
@@ -71,19 +82,49 @@ def _needs_quorum(manifests: Manifests, workload: Workload, container: Container
         declared = declared or annotations.get(PODS_NEEDED, "")
     if declared.isdecimal():
         return declared.lstrip("0") not in ("", "1") or None
-    environment = environment_of(manifests, workload.namespace, container)
-    settings = " ".join((command_line_of(container), *map("=".join, environment.items())))
     path = (handler[0] or {}).get("path")
     asks_cluster |= image_name_of(container) == "etcd" and path in ("/health", "/readyz")
     is_likely = "quorum" in repr(handler) or (asks_cluster and _NEEDS_PEERS.search(settings))
     return False if is_likely else None
 
 
+def _settings_of(manifests: Manifests, workload: Workload, container: Container) -> str:
+    """Return the command line, the variables and the mounted ConfigMaps, without comments."""
+    environment = environment_of(manifests, workload.namespace, container)
+    files = (text for _, _, text in mounted_files(manifests, workload))
+    return " ".join((command_line_of(container), *map("=".join, environment.items()), *files))
+
+
+def _healthz_probe(container: Container) -> str:
+    """Return the kind of probe that gets ``/healthz`` without parameters, or ""."""
+    readiness = container.readiness_probe or Probe()
+    probes = {"readiness": readiness.rest, "startup": within(container.rest, "startupProbe")}
+    return next(
+        (k for k, v in probes.items() if within(v, "httpGet").get("path") == "/healthz"), ""
+    )
+
+
+def _needs_meta_leader(workload: Workload, container: Container, settings: str) -> bool:
+    """Return whether this is a JetStream cluster whose probe fails without an elected leader.
+
+    ``/healthz`` without parameters does (nats-io/k8s issues 594 and 622).
+    """
+    routes = re.findall(r"nats(?:-route)?://(?:[^\s@/]*@)?([\w-]+)", settings)
+    return (
+        image_name_of(container) == "nats"
+        and bool(_healthz_probe(container))
+        and bool(_JETSTREAM.search(settings))
+        and bool(routes)
+        and all(each.startswith(workload.name) for each in routes)
+    )
+
+
 def _suspect(
     manifests: Manifests, workload: Workload, container: Container, is_declared: bool
 ) -> Iterator[ManifestFinding]:
     owner, settings = workload.template_of, {"quorums": FrozenMap({container.image: 2})}
-    probe = f"the readiness probe of container {container.name} of {workload.title}"
+    kind = _healthz_probe(container) if image_name_of(container) == "nats" else ""
+    probe = f"the {kind or 'readiness'} probe of container {container.name} of {workload.title}"
     needs = (
         f"{probe} needs a quorum, but" if is_declared else f"{probe} seems to need a quorum, but"
     )

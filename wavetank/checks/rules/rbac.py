@@ -1,15 +1,18 @@
 """RBAC: bindings that lead nowhere, and workloads whose account lacks a permission that they need.
 
-All findings are warnings, because the cluster may have roles, bindings and accounts that the input
-lacks. Permissions are decided by the model's authorizer.
+The cluster may have roles, bindings and accounts that the input lacks, so findings are warnings.
+The exception is a leader election for which the input has a role that does not work. Permissions
+are decided by the model's authorizer.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from difflib import get_close_matches
 
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.near_grants import find_near_grant
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.calls import pod_spec_path
 from wavetank.inventory.permissions import (
@@ -23,6 +26,7 @@ from wavetank.inventory.permissions import (
 )
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.api.access import Binding
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.meta import key_of
@@ -87,6 +91,7 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
     defined = {(a.metadata.namespace, a.metadata.name) for a in manifests.of_kind("ServiceAccount")}
     used = {(each.namespace, account_name_of(each)) for each in all_pod_sources(manifests)}
     known = sorted(defined | used)
+    granted = {(space, name) for b in _bindings(manifests) for _, space, name in _accounts_in(b)}
     for binding in _bindings(manifests):
         if binding.metadata.uid and not defined:
             continue
@@ -98,11 +103,16 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
             others = [each for each in known if each not in bound]
             elsewhere = [space for space, other in others if other == name]
             beside = [other for space, other in others if space == namespace]
+            severity = Severity.WARNING
             if elsewhere:
                 hint = f", but the account {name} is in namespace {elsewhere[0]}"
                 advice = f"set the subject's namespace to {elsewhere[0]}"
             elif beside and namespace != "kube-system" and not binding.metadata.uid:
-                hint = f", which is not in the manifests{did_you_mean(name, beside)}"
+                if _may_be_generated(manifests, namespace, name):
+                    continue
+                meant = [e for e in beside if (namespace, e) not in granted or _is_near(name, e)]
+                severity = Severity.WARNING if meant else Severity.NOTE
+                hint = f", which is not in the manifests{did_you_mean(name, meant)}"
                 advice = "add the ServiceAccount, or correct the subject's name"
             else:
                 continue
@@ -110,10 +120,26 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
                 MISSING_ACCOUNT.id,
                 (f"{_title(binding)} grants its role to ServiceAccount {namespace}/{name}{hint}",),
                 advice,
-                Severity.WARNING,
+                severity,
                 about=kind_and_key_of(binding),
                 field_path=f"subjects[{number}]",
             )
+
+
+def _is_near(name: str, other: str) -> bool:
+    """Return whether the names differ by a slip, a prefix or a suffix."""
+    short, long = sorted((name, other), key=len)
+    return f"-{short}-" in f"-{long}-" or bool(get_close_matches(name, [other], cutoff=0.8))
+
+
+def _may_be_generated(manifests: Manifests, namespace: str, name: str) -> bool:
+    """Return whether an operator may create the account, named after one of its resources."""
+    return any(
+        each.namespace == namespace
+        and f"-{each.name}-" in f"-{name}-"
+        and may_create_pods(each.qualified_kind)
+        for each in manifests.resources
+    )
 
 
 def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -147,7 +173,7 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
         account = format_object_name(
             "ServiceAccount", workload.namespace, account_name_of(workload)
         )
-        problems = {}
+        problems, severity = {}, Severity.WARNING
         for need in needs:
             start = f"{workload.title} {need.purpose} ({need.evidence}), but"
             if not _has_token(manifests, workload):
@@ -159,13 +185,19 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
                 where = f"in namespace {first.namespace}" if first.namespace else "cluster-wide"
                 kind = "Role" if first.namespace else "ClusterRole"
                 line = f"{start} {account} may not {what} {where}"
-                problems[line] = f"let it {what} {where}, with a {kind} and a {kind}Binding"
+                fix = f"let it {what} {where}, with a {kind} and a {kind}Binding"
+                if near := find_near_grant(manifests, workload, missing):
+                    line, fix = f"{line}: {near.cause}", near.fix
+                    is_running = workload.replicas or workload.kind == "DaemonSet"
+                    if near.is_certain and is_running and (first.group, first.resource) == LEASES:
+                        line, severity = f"{line}, so no pod ever leads", Severity.WRONG
+                problems[line] = fix
         if problems:
             yield ManifestFinding(
                 MISSING_PERMISSION.id,
                 tuple(problems),
                 "; ".join(dict.fromkeys(problems.values())),
-                Severity.WARNING,
+                severity,
                 about=kind_and_key_of(workload.template_of),
                 field_path=f"{pod_spec_path(workload)}.serviceAccountName",
             )

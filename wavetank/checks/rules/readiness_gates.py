@@ -1,7 +1,8 @@
 """Readiness gates that never open.
 
 In a dump, the pods' conditions show it. In manifests, a gate is suspect unless a well-known
-controller sets its condition, or a workload of the input may write the status of the pods.
+controller sets its condition, or a workload of the input may write the status of the pods. A gate
+of the AWS Load Balancer Controller must also name a TargetGroupBinding that registers the pods.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from wavetank.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
     pod_of,
+    selected_workloads,
 )
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import condition, is_deleting
@@ -40,6 +42,8 @@ WELL_KNOWN_GATES = (
     *("InPlaceUpdateReady", "KruisePodReady"),
 )
 """Prefixes of the conditions that load balancer controllers and OpenKruise set."""
+
+TARGET_HEALTH, TARGET_BINDING = WELL_KNOWN_GATES[0], "TargetGroupBinding.elbv2.k8s.aws"
 
 IN_PROGRESS = ("Elb.RegistrationInProgress", "Elb.InitialHealthChecking")
 """Reasons of a condition that is about to become True."""
@@ -108,6 +112,17 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
         if pod is None or is_ready or kind_and_key_of(owner) in live:
             continue
         for number, gate in enumerate(gates_of(pod)):
+            path = f"{pod_spec_path(workload)}.readinessGates[{number}]"
+            if unbound := _why_not_registered(manifests, workload, gate):
+                yield ManifestFinding(
+                    GATE_CLOSED.id,
+                    (f"readiness gate {gate} keeps {workload.title} unready: {unbound[0]}",),
+                    unbound[1],
+                    Severity.WARNING,
+                    about=kind_and_key_of(owner),
+                    experiment=_experiment(workload, gate),
+                    field_path=path,
+                )
             if gate in KUBELET_CONDITIONS or gate.startswith(WELL_KNOWN_GATES):
                 continue
             if gate != READY and _has_status_writer(manifests, workload.namespace, gate):
@@ -123,8 +138,41 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
                 Severity.WRONG if gate == READY else Severity.WARNING,
                 about=kind_and_key_of(owner),
                 experiment=_experiment(workload, gate),
-                field_path=f"{pod_spec_path(workload)}.readinessGates[{number}]",
+                field_path=path,
             )
+
+
+def _why_not_registered(
+    manifests: Manifests, workload: Workload, gate: str
+) -> tuple[str, str] | None:
+    """Return why no TargetGroupBinding of the input opens the gate, and the fix, or None."""
+    if not gate.startswith(TARGET_HEALTH):
+        return None
+    name = gate.removeprefix(TARGET_HEALTH)
+    bindings = {
+        each.name: each
+        for each in manifests.resources
+        if (each.qualified_kind, each.namespace) == (TARGET_BINDING, workload.namespace)
+    }
+    selects = {
+        each.metadata.name: workload.title in (w.title for w in selected_workloads(manifests, each))
+        for each in manifests.of_kind("Service")
+        if each.metadata.namespace == workload.namespace
+    }
+    if name not in bindings:
+        own = [n for n, e in bindings.items() if selects.get(e.get("spec.serviceRef.name", ""))]
+        if not own or name.startswith("k8s-"):  # the controller generates such names
+            return None
+        why = f"TargetGroupBinding {name} is not in the manifests; that of its Service is {own[0]}"
+        return why, f"set conditionType: {TARGET_HEALTH}{own[0]}"
+    service = bindings[name].get("spec.serviceRef.name", "")
+    if bindings[name].get("spec.targetType", "") == "instance":
+        why = f"TargetGroupBinding {name} registers nodes and not pods (targetType: instance)"
+        return why, "use targetType: ip, or remove the gate"
+    if selects.get(service) is False:
+        why = f"TargetGroupBinding {name} is for Service {service}, which does not select its pods"
+        return why, "name the TargetGroupBinding of the pods' own Service, or remove the gate"
+    return None
 
 
 def _has_status_writer(manifests: Manifests, namespace: str, gate: str) -> bool:

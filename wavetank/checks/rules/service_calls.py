@@ -26,8 +26,10 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.ports import lists_port
 from wavetank.inventory.calls import Call, all_calls, pod_spec_path, template_pod
+from wavetank.inventory.container_settings import is_database
 from wavetank.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.model.api.carried import within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service
 from wavetank.model.same import once
@@ -65,7 +67,8 @@ def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
         if not is_own(manifests, call, service) and not call.in_file:
             policy = f"ClusterFirst{'WithHostNet' * bool(pod.spec.rest.get('hostNetwork'))}"
             why, fix = f"cannot resolve it: {why}", f"set dnsPolicy: {policy}"
-            finding = report_call(manifests, call, NO_DNS, why, fix, call.blocks, UNRESOLVED)
+            is_certain = call.blocks or _cannot_resolve(call)
+            finding = report_call(manifests, call, NO_DNS, why, fix, is_certain, UNRESOLVED)
             yield evolve(finding, field_path=f"{pod_spec_path(call.caller)}.dnsPolicy")
     elif service.spec.type == "ExternalName":
         alias = str(service.spec.rest.get("externalName", "")).rstrip(".")
@@ -84,12 +87,26 @@ def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
             yield report_call(manifests, call, NO_PODS, why, fix, False, "no endpoints")
 
 
+def _cannot_resolve(call: Call) -> bool:
+    """Return whether a pod without cluster DNS evidently has no other way to resolve the name.
+
+    Whoever chooses a resolver may have made it forward the cluster's domain.
+    """
+    fields = call.caller.spec.rest
+    if call.is_imported or within(fields, "dnsConfig").keys() & {"nameservers", "searches"}:
+        return False
+    is_chosen = fields.get("dnsPolicy") in ("Default", "None")
+    return not (is_chosen and call.address.host.rstrip(".").endswith(DOMAIN))
+
+
 def _check_port(manifests: Manifests, call: Call, service: Service) -> Iterator[ManifestFinding]:
     number, port = call.address.port, called_port(service, call)
     serving = selected_workloads(manifests, service)
     is_certain = call.blocks or not is_own(manifests, call, service)
     if not number:
         return
+    if call.port_source is not None:
+        call = call._replace(where=call.port_source[0], field_path=call.port_source[1])
     if service.spec.cluster_ip == "None":
         targets = {pod_port(each, port) for each in serving} - {0, number} if port else ()
         if targets and not any(lists_port(each, number) for each in serving):
@@ -190,12 +207,12 @@ def _check_missing(manifests: Manifests, call: Call) -> Iterator[ManifestFinding
         why += f", although {namesake[0].title} exists"
         fix = f"add a Service {name} that selects the pods of {namesake[0].title}"
         yield report_call(manifests, call, MISSING, why, fix, call.blocks, UNRESOLVED)
-    elif workloads and not manifests.may_make_more_pods and not call.in_file:
+    elif workloads and not manifests.may_make_more_pods:
         fix = f"install Service {name} first, or correct the name"
         if call.blocks:
             why += "; unless it is installed separately, the pods never start"
             yield report_call(manifests, call, MISSING, why, fix, False, UNRESOLVED)
-        elif call.address.port or "." in call.address.host:
+        elif call.address.port or ("." in call.address.host and not call.in_file):
             why = f"Service {space}/{name} is not in the manifests"
             finding = report_call(manifests, call, EXTERNAL, why, fix, False, None)
             yield evolve(finding, weight=Severity.NOTE)
@@ -219,6 +236,8 @@ def _find_meant(
             if meta.namespace != "default" or space == "default":
                 is_known = space in {*spaces, "default"} or _is_typo(space, meta.namespace)
                 is_unsure = space == "default" == call.caller.namespace != meta.namespace
+                is_beside = call.blocks and meta.namespace == call.caller.namespace != "default"
+                is_known |= is_beside and _is_uncalled(manifests, service)
                 found.append((service, is_known and not is_unsure))
             elif space in spaces and call.caller.namespace != "default":
                 found.append((service, False))
@@ -226,12 +245,58 @@ def _find_meant(
             continue
         elif _is_typo(name, meta.name) or _stem(name) == _stem(meta.name):
             found.append((service, True))
-        elif _is_part(name, meta.name) and not manifests.may_make_more_pods:
-            is_same_port = has_port and not address.is_implied and not call.in_file
-            is_component = name.startswith(f"{meta.name}-") or is_monitoring(meta.name)
-            if is_same_port or (call.blocks and (has_port or not (address.port or is_component))):
-                found.append((service, call.blocks and not is_own(manifests, call, service)))
+        elif manifests.may_make_more_pods:
+            continue
+        elif (is_certain := _is_misnamed(manifests, call, name, service, has_port)) is not None:
+            found.append((service, is_certain))
     return max(found, key=lambda each: each[1], default=None)
+
+
+def _is_misnamed(
+    manifests: Manifests, call: Call, name: str, service: Service, has_port: bool
+) -> bool | None:
+    """Judge a name with more or fewer words than the Service's, as Helm's full names cause.
+
+    Returns None if the Service was probably not meant, and else whether the evidence is strong.
+    It is for an init container that waits, and for a bundled database that nothing else calls.
+    """
+    address, other = call.address, service.metadata.name
+    is_inner = _has_inner_words(name, other)
+    if not (is_inner or _is_part(name, other)):
+        return None
+    is_component = name.startswith(f"{other}-") or is_monitoring(other)
+    if call.blocks:
+        fits = has_port or not (address.port or is_component)
+        return not is_own(manifests, call, service) if fits else None
+    is_uncalled = _is_uncalled(manifests, service)
+    has_same_end = name.rpartition("-")[2] == other.rpartition("-")[2]
+    is_same_port = has_port and not address.is_implied
+    is_unused_twin = is_uncalled and has_same_end and (has_port or not address.port)
+    if call.in_file or not (is_same_port or is_unused_twin):
+        return None
+    containers = (c for w in selected_workloads(manifests, service) for c in w.spec.containers)
+    return is_inner and is_uncalled and any(map(is_database, containers))
+
+
+def _is_uncalled(manifests: Manifests, service: Service) -> bool:
+    """Return whether no other workload is configured to call the pods of the Service."""
+    return all(
+        each.title not in _called_workloads(manifests)
+        for each in selected_workloads(manifests, service)
+    )
+
+
+@once
+def _called_workloads(manifests: Manifests) -> frozenset[str]:
+    """Return the workloads that get calls, except from themselves and from database replicas."""
+    return frozenset(
+        each.title
+        for call in all_calls(manifests)
+        if (service := called_service(manifests, call)) is not None
+        for each in selected_workloads(manifests, service)
+        if call.container.image not in (c.image for c in each.spec.containers if is_database(c))
+        and each.title != call.caller.title
+    )
 
 
 @once
@@ -247,6 +312,14 @@ def _is_part(one: str, other: str) -> bool:
     """Return whether one name is the other with a prefix or a suffix."""
     short, long = sorted((one, other), key=len)
     return long.startswith(f"{short}-") or long.endswith(f"-{short}")
+
+
+def _has_inner_words(one: str, other: str) -> bool:
+    """Return whether one name is the other with words inserted: ``a-b-db`` and ``a-db``."""
+    short, long = sorted((one.split("-"), other.split("-")), key=len)
+    return len(short) < len(long) and any(
+        short == long[:at] + long[at - len(short) :] for at in range(1, len(short))
+    )
 
 
 def _is_typo(one: str, other: str) -> bool:

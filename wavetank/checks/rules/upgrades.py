@@ -19,6 +19,7 @@ STALLS = FindingType("upgrade-stalls", "Rollout stalls during the upgrade")
 OUTAGE = FindingType("upgrade-outage", "Upgrade causes an outage")
 REMOVED_IN_USE = FindingType("upgrade-removes-used-object", "Upgrade deletes an object in use")
 DATA_LOST = FindingType("upgrade-loses-data", "Upgrade leaves stored data behind")
+PERMISSIONS_LOST = FindingType("upgrade-removes-permissions", "Upgrade removes a role in use")
 REPLICAS_RESET = FindingType("upgrade-resets-replicas", "Upgrade scales a workload to one pod")
 REDUCED = FindingType("upgrade-capacity-unchecked", "Capacity for the upgrade is not checked")
 NOT_SIMULATED = FindingType("upgrade-not-simulated", "Upgrade cannot be simulated")
@@ -26,7 +27,7 @@ VERSION_LABEL = FindingType("version-label-breaks-upgrade", "Version label break
 
 FINDING_TYPES = (
     *(REJECTED, HOOK_STUCK, STALLS, OUTAGE, REMOVED_IN_USE),
-    *(DATA_LOST, REPLICAS_RESET, REDUCED, NOT_SIMULATED, VERSION_LABEL),
+    *(DATA_LOST, PERMISSIONS_LOST, REPLICAS_RESET, REDUCED, NOT_SIMULATED, VERSION_LABEL),
 )
 
 _VERSION_LABELS = ("helm.sh/chart", "app.kubernetes.io/version")

@@ -4,6 +4,7 @@ lost data, and references from objects that are left out of the simulation.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,6 +13,7 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
+from wavetank.checks.upgrade.lost_permissions import check_lost_permissions
 from wavetank.checks.upgrade.patches import manifest_of, previous_manifest
 from wavetank.checks.upgrade.plan import (
     DELETE_POLICY,
@@ -26,6 +28,8 @@ from wavetank.checks.upgrade.plan import (
 from wavetank.inventory.installation import HELM_HOOK
 from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.manifests.adapters.gateway_api import ROUTES, referent, service_backends
+from wavetank.manifests.adapters.keda import SCALED_OBJECT, rivals_of
+from wavetank.manifests.adapters.translation import inputs_of
 from wavetank.model.api.claims import class_name
 from wavetank.model.api.objects import encode_object
 from wavetank.model.apiserver.admission.about import UPDATE, About
@@ -39,8 +43,13 @@ _FIXES = (
     ("", "spec.strategy", "set spec.strategy.rollingUpdate: null, or patch the strategy first"),
     (
         "StatefulSet",
-        "spec.volumeClaimTemplates",
-        f"keep the templates (resize the claims themselves), or {_ORPHAN}",
+        "spec.volumeClaimTemplates[].spec.resources",
+        f"keep the old size in the template and resize the claims themselves, or {_ORPHAN}",
+    ),
+    (
+        "StatefulSet",
+        "spec.volumeClaimTemplates[].metadata",
+        f"keep the claim template's old name, labels and annotations, or {_ORPHAN}",
     ),
     (
         "",
@@ -95,8 +104,9 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
                 "this is accepted only if the claim already has that class, as the default"
             )
         if "quota" not in evidence:
+            field = re.sub(r"\[\d+]", "[]", path)
             fix = next(
-                f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and path.startswith(at)
+                f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and field.startswith(at)
             )
     return ManifestFinding(
         types.REJECTED.id,
@@ -151,6 +161,8 @@ def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     yield from _check_unsimulated_users(upgrade)
     yield from _check_lost_data(upgrade)
     yield from _check_changed_kinds(upgrade)
+    yield from _check_replaced_scalers(upgrade)
+    yield from check_lost_permissions(upgrade)
     for change in upgrade.changes:
         if change.old is not None and change.new is not None:
             yield from _check_removed_fields(upgrade, change.old, change.new)
@@ -257,6 +269,29 @@ def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
                     f"keep the {each.kind} for one more release",
                     about=kind_and_key_of(service),
                 )
+
+
+def _check_replaced_scalers(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    """Report a new ScaledObject whose predecessor still exists when KEDA's webhook sees it."""
+    old, before = inputs_of(upgrade.old), {each.title for each in upgrade.old.resources}
+    ignored = {each.title for each in (*upgrade.old.stand_ins, *upgrade.new.resources)}
+    ignored |= entries_of(upgrade.new).keys() - {each.title for each in upgrade.new.stand_ins}
+    for each in upgrade.new.resources:
+        if each.qualified_kind != SCALED_OBJECT or each.title in before:
+            continue
+        for rival in [e for e in rivals_of(each, old) if e.title not in ignored][:1]:
+            is_renamed = rival.kind == each.kind
+            yield ManifestFinding(
+                types.REJECTED.id,
+                (
+                    f"{upgrade.command} fails: KEDA rejects {each.title}, because {rival.kind} "
+                    f"{rival.name} still scales its target when the new object is created",
+                ),
+                f"delete {rival.kind} {rival.name} before the upgrade, or "
+                + ("keep the old name" if is_renamed else "transfer its ownership to KEDA"),
+                about=each.title,
+                field_path="metadata.name",
+            )
 
 
 def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:

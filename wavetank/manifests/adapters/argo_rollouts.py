@@ -43,6 +43,7 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
     yield from problems
     yield from _check_analyses(resource, inputs)
     yield from _check_ingress(resource, inputs)
+    yield from _check_wrong_target_kind(resource, inputs)
     source = resource
     if resource.get("spec.workloadRef", {}):
         kind = resource.get("spec.workloadRef.kind", "Deployment")
@@ -117,13 +118,11 @@ def _check_strategy(resource: Resource) -> Iterator[Problem]:
         why = "has both maxSurge and maxUnavailable set to 0"
         yield _invalid(f"{CANARY}.maxSurge", why, "set strategy.canary.maxSurge: 1")
     routing = resource.get(f"{CANARY}.trafficRouting", {})
-    needs_services = (
-        any(name in routing for name in _ROUTERS_WITH_SERVICES)
-        or ("alb" in routing and not resource.get(f"{CANARY}.pingPong"))
-        or (
-            "istio" in routing
-            and not resource.get(f"{CANARY}.trafficRouting.istio.destinationRule")
-        )
+    yield from _check_scale_down(resource)
+    has_subsets = resource.get(f"{CANARY}.trafficRouting.istio.destinationRule")
+    needs_services = any(name in routing for name in _ROUTERS_WITH_SERVICES) or (
+        ("alb" in routing or ("istio" in routing and not has_subsets))
+        and not resource.get(f"{CANARY}.pingPong")
     )
     if needs_services and not (stable and canary):
         yield _invalid(
@@ -141,6 +140,16 @@ def _check_strategy(resource: Resource) -> Iterator[Problem]:
                 yield _invalid(step, why, "set strategy.canary.trafficRouting, or remove the step")
 
 
+def _check_scale_down(resource: Resource) -> Iterator[Problem]:
+    has_delay = resource.get(f"{CANARY}.scaleDownDelaySeconds") is not None
+    is_dynamic = resource.get(f"{CANARY}.dynamicStableScale", False)
+    name = "dynamicStableScale" if is_dynamic else "scaleDownDelaySeconds"
+    if (has_delay or is_dynamic) and resource.get(f"{CANARY}.trafficRouting") is None:
+        yield _invalid(f"{CANARY}.{name}", f"sets {name} without traffic routing", f"remove {name}")
+    elif has_delay and is_dynamic:
+        yield _invalid(f"{CANARY}.{name}", f"sets {name} and scaleDownDelaySeconds", "remove one")
+
+
 def _check_services(
     resource: Resource, inputs: Inputs, labels: dict[str, str]
 ) -> Iterator[Problem | Replace]:
@@ -156,6 +165,14 @@ def _check_services(
         if wrong := [f"{key}={value}" for key, value in own.items() if labels.get(key) != value]:
             why = f"names Service {name}, which selects {wrong[0]}, a label that its pods lack"
             yield _invalid(path, why, "make the Service's selector match the pod template")
+        elif added := [k for k, v in selector.items() if k != HASH_LABEL and labels.get(k) != v]:
+            source = extra_path.split(".")[-2]
+            why = (
+                f"names Service {name}, which selects {added[0]}={selector[added[0]]}, a label "
+                f"that is in {source} but not in the pod template"
+            )
+            fix = f"remove {added[0]} from the Service's selector; Argo selects the version itself"
+            yield _invalid(path, why, fix)
         if own != selector:  # the controller moves these labels from one version to the next
             spec = {**service.get("spec", {}), "selector": own or labels}
             yield Replace(service, {**service.data, "spec": spec})
@@ -205,6 +222,25 @@ def _check_autoscalers(
             )
 
 
+def _check_wrong_target_kind(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    """Report autoscalers that still target a Deployment which the Rollout has replaced."""
+    if inputs.get("Deployment", resource.namespace, resource.name) is not None:
+        return
+    if resource.get("spec.workloadRef.name", "") == resource.name:
+        return
+    for kind in ("HorizontalPodAutoscaler", "ScaledObject.keda.sh"):
+        for each in inputs.all(kind, resource.namespace):
+            target = each.get("spec.scaleTargetRef.kind", ""), each.get("spec.scaleTargetRef.name")
+            if target in (("", resource.name), ("Deployment", resource.name)):
+                yield Problem(
+                    "hpa-target-missing",
+                    "metadata.name",
+                    f"is never scaled: {each.title} targets a Deployment of that name, which is "
+                    "not in the manifests",
+                    "set kind: Rollout and apiVersion: argoproj.io/v1alpha1 in scaleTargetRef",
+                )
+
+
 def _missing(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterator[Problem]:
     """Report a missing object. It is a warning unless the input has others of its kind."""
     if resource.get("status.availableReplicas", 0):
@@ -212,11 +248,12 @@ def _missing(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterat
     name = resource.get(path, "")
     others = [each.name for each in inputs.all(kind, resource.namespace)]
     kind = kind.partition(".")[0]
+    taken = {resource.get(each, "") for each in _SERVICES} if kind == "Service" else set()
     yield Problem(
         MISSING,
         path,
         f"is Degraded (InvalidSpec) without {kind} {name}, which is not in the manifests"
-        + did_you_mean(name, others),
+        + did_you_mean(name, set(others) - taken),
         f"add the {kind}, or correct {path.removeprefix('spec.')}",
         "error" if others else "warning",
     )

@@ -251,6 +251,8 @@ def _check_grant(
     is_certain = (
         grants or inputs.get(kind, namespace, name) or inputs.get("Namespace", "", namespace)
     )
+    if kinds := sorted({e.from_kind for e in grants if e.from_namespace == resource.namespace}):
+        effect += f"; the existing grant is for {', '.join(kinds)}" * (resource.kind not in kinds)
     yield Problem(
         NO_GRANT,
         path,

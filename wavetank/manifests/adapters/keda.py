@@ -18,6 +18,7 @@ REJECTED, SCALES_TO_ZERO = "scaled-object-rejected", "scales-to-zero"
 PAUSED_REPLICAS = "autoscaling.keda.sh/paused-replicas"
 TRANSFER = "scaledobject.keda.sh/transfer-hpa-ownership"
 DEFAULT_MAX_REPLICAS = 100
+MAX_NAME_LENGTH = 63
 
 TERMS = {
     "minReplicas": "minReplicaCount",
@@ -93,6 +94,9 @@ def _rejected(path: str, why: str, fix: str) -> Problem:
 
 
 def _check_bounds(resource: Resource) -> Iterator[Problem]:
+    if len(resource.name) > MAX_NAME_LENGTH:
+        why = f"its name becomes a label value, which has at most {MAX_NAME_LENGTH} characters"
+        yield _rejected("metadata.name", why, "shorten the name")
     least = resource.get("spec.minReplicaCount", 0)
     most = resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS)
     if least > most:
@@ -106,7 +110,8 @@ def _check_bounds(resource: Resource) -> Iterator[Problem]:
             "spec.idleReplicaCount", why, "raise minReplicaCount, or remove idleReplicaCount"
         )
     types = {resource.get(f"{each}.type", "") for each in resource.items("spec.triggers")}
-    if types and types <= {"cpu", "memory"} and not least:
+    is_checked = _target_of(resource)[0] in ("Deployment", "StatefulSet")
+    if is_checked and types and types <= {"cpu", "memory"} and not least:
         yield _rejected(
             "spec.minReplicaCount",
             "minReplicaCount is 0, but cpu and memory triggers cannot scale up from zero",
@@ -128,19 +133,27 @@ def _rival_autoscalers(resource: Resource, inputs: Inputs) -> list[Resource]:
     ]
 
 
-def _check_rivals(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
-    target = " ".join(_target_of(resource))
+def rivals_of(resource: Resource, inputs: Inputs) -> list[Resource]:
+    """Return the other scalers of a ScaledObject's target, which make the webhook reject it."""
     transfers = resource.get("metadata.annotations", {}).get(TRANSFER) == "true"
     adopted = transfers and resource.get("spec.advanced.horizontalPodAutoscalerConfig.name")
-    for each in _rival_autoscalers(resource, inputs):
-        if each.name != adopted:
+    return [
+        each
+        for each in inputs.all(SCALED_OBJECT, resource.namespace)
+        if each.name != resource.name and _target_of(each) == _target_of(resource)
+    ] + [each for each in _rival_autoscalers(resource, inputs) if each.name != adopted]
+
+
+def _check_rivals(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    target = " ".join(_target_of(resource))
+    for each in rivals_of(resource, inputs):
+        if each.kind == HPA:
             yield _rejected(
                 "spec.scaleTargetRef",
                 f"{target} is already scaled by {HPA} {each.name}",
                 f"remove the {HPA}, and move its metrics to the ScaledObject's triggers",
             )
-    for each in inputs.all(SCALED_OBJECT, resource.namespace):
-        if each.name < resource.name and _target_of(each) == _target_of(resource):
+        elif each.name < resource.name:
             yield _rejected(
                 "spec.scaleTargetRef",
                 f"{target} is already scaled by ScaledObject {each.name}",

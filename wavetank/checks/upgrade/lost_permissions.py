@@ -1,0 +1,78 @@
+"""Workloads that keep running through an upgrade, but lose a role of their ServiceAccount.
+
+Whether the new version still needs the role is unknown, so this is a warning. A role that is only
+narrowed, renamed or moved to a namespace is not reported.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules import upgrades as types
+from wavetank.checks.upgrade.plan import Upgrade, entries_of
+from wavetank.inventory.permissions import ANY_NAME, account_name_of, is_allowed, user_of
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.model.api.access import Binding, User
+from wavetank.model.apiserver.rbac import Access, Policy
+
+_OBSOLETE = ("podsecuritypolicies",)
+"""Resources that Kubernetes has removed, so that charts drop their roles on purpose."""
+
+
+def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    """Yield a finding for each old binding of a workload of whose permissions none remains."""
+    bindings = [e for e in upgrade.running.values() if e.obj.kind.endswith("RoleBinding")]
+    if not bindings:
+        return
+    deleted = upgrade.deleted
+    remaining = {name: e for name, e in upgrade.running.items() if name not in deleted}
+    before = Policy(each.obj for each in upgrade.running.values())
+    after = Policy(each.obj for each in (remaining | entries_of(upgrade.new)).values())
+    old_workloads = {each.title: each for each in all_pod_sources(upgrade.old)}
+    for workload in all_pod_sources(upgrade.new):
+        old, user = old_workloads.get(workload.title), user_of(workload)
+        if old is None or workload.spec.rest.get("automountServiceAccountToken") is False:
+            continue
+        for entry in bindings:
+            binding, own = entry.obj, entry.obj.metadata.namespace
+            if not any(b is binding for b, _ in before.bindings_of(user_of(old), own)):
+                continue
+            space = own or workload.namespace
+            if any(after.role_of(b) is None for b, _ in after.bindings_of(user, space)):
+                continue  # a role that is not in the input may allow anything
+            accesses = list(_accesses_of(before, binding, space))
+            if not accesses or any(is_allowed(after, user, each) for each in accesses):
+                continue
+            is_wildcard = any("*" in (each.group, each.resource) for each in accesses)
+            if is_wildcard and _has_own_binding(after, user, space):
+                continue
+            resources = list(dict.fromkeys(each.resource for each in accesses))
+            listed = ", ".join(resources[:3]) + " and more" * (len(resources) > 3)
+            why = f"{entry.name} no longer grants it to ServiceAccount {account_name_of(workload)}"
+            if entry.name in deleted:
+                why = f"{upgrade.command} deletes {entry.name}"
+            yield ManifestFinding(
+                types.PERMISSIONS_LOST.id,
+                (f"{workload.title} loses its access to {listed}: {why}",),
+                "keep the role and its binding, unless the new version no longer needs them",
+                Severity.WARNING,
+                about=kind_and_key_of(binding),
+                place=entry.place,
+            )
+
+
+def _has_own_binding(policy: Policy, user: User, namespace: str) -> bool:
+    return any(subject["kind"] != "Group" for _, subject in policy.bindings_of(user, namespace))
+
+
+def _accesses_of(policy: Policy, binding: Binding, namespace: str) -> Iterator[Access]:
+    """Yield what the binding's role allows."""
+    role = policy.role_of(binding)
+    for rule in () if role is None else policy.rules_of(role):
+        for group in rule.get("apiGroups") or ():
+            for resource in rule.get("resources") or ():
+                for verb in rule.get("verbs") or () if resource not in _OBSOLETE else ():
+                    yield Access(
+                        "get" if verb == "*" else verb, group, resource, namespace, ANY_NAME
+                    )
