@@ -29,7 +29,7 @@ def test_the_port_is_feasible_and_holds(capsys, tmp_path) -> None:
 @pytest.mark.parametrize(
     ("name", "cause", "words"),
     [
-        ("too-large", "not everything can be placed", "requesting cpu 3"),
+        ("too-large", "not everything can be placed", "need 3 cpu each"),
         ("no-drain", "a budget blocks every drain", "allows 0 disruptions"),
         ("anti-affinity", "a rollout never completes", "needs a surge pod, which cannot be"),
     ],
