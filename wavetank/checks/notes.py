@@ -201,11 +201,11 @@ def _word_one_pod(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
         names.setdefault("stateful" if holds_state else "stateless", []).append(name)
         advice += [own] * (not holds_state)
     if not advice:
-        return _Wording(problem, "accept it, or use the application's replication", names)
+        return _Wording(problem, "accept the outage, or use the application's replication", names)
     if len(names) > 1:
         return _Wording(problem, "replicate the stateless, accept the rest", names)
     if any(MAKE_ROOM in each for each in advice):
-        return _Wording(problem, "accept it, or make room for a second pod", names)
+        return _Wording(problem, "accept the outage, or make room for a second pod", names)
     if all("maxSurge" in each for each in advice):
         return _Wording(problem, "set maxSurge: 1, if two pods can run at once", names)
     strategy = " with RollingUpdate" * any("RollingUpdate" in each for each in advice)

@@ -248,14 +248,18 @@ def _check_target_port(
         or _is_served_otherwise(manifests, serving[0], ports)
     ):
         weight = Severity.WARNING  # probably for a feature that is switched off
+    is_note = weight is Severity.NOTE
+    detail = ", so it would go unused" if is_note else f" (declared: {listed or 'none'})"
     yield ManifestFinding(
         "a service names a port that nobody has",
         (
             f"{format_object_name('Service', meta.namespace, meta.name)} has targetPort "
-            f"{target!r} ({port.protocol}), which no container of {serving[0].title} declares "
-            f"(declared: {listed or 'none'})",
+            f"{target!r} ({port.protocol}), which no container of {serving[0].title} "
+            f"declares{detail}",
         ),
-        "set targetPort to the name or number of a container port with the same protocol",
+        "remove the port, or declare it"
+        if is_note
+        else "set targetPort to the name or number of a container port with the same protocol",
         weight,
         about=kind_and_key_of(service),
         field_path=f"spec.ports[{service.spec.ports.index(port)}].targetPort",
