@@ -77,6 +77,14 @@ def test_a_name_with_more_or_fewer_words(tmp_path, image, env, expected):
     assert verdicts(tmp_path, *objects) == [expected] * bool(expected)
 
 
+@pytest.mark.parametrize("host", ["prod-redis", "release-name-redis-master"])
+def test_another_name_for_a_database_that_nothing_calls(tmp_path, host):
+    redis = app("prod-redis-master", image="redis:7"), service("prod-redis-master")
+    caller, user = app("web", env={"A_HOST": host}), app("b", env={"A_HOST": "prod-redis-master"})
+    assert verdicts(tmp_path, *redis, caller) == ["warning called-service-missing"]
+    assert verdicts(tmp_path, *redis, caller, user) == []
+
+
 def test_a_wrong_port_is_blamed_on_its_own_variable(tmp_path):
     env = {"PORT": "8080", "ORDERS_HOST": "orders", "ORDERS_PORT": "8080"}
     (found,) = findings(read(tmp_path, *ORDERS, app("web", env=env)))

@@ -26,7 +26,7 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.ports import lists_port
 from wavetank.inventory.calls import Call, all_calls, pod_spec_path, template_pod
-from wavetank.inventory.container_settings import is_database
+from wavetank.inventory.container_settings import image_name_of, is_database
 from wavetank.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import within
@@ -249,7 +249,13 @@ def _find_meant(
             continue
         elif (is_certain := _is_misnamed(manifests, call, name, service, has_port)) is not None:
             found.append((service, is_certain))
-    return max(found, key=lambda each: each[1], default=None)
+        elif (has_port or not address.port) and _is_same_database(manifests, call, name, service):
+            found.append((service, False))
+    return max(found, key=lambda e: (e[1], _likeness(name, e[0].metadata.name)), default=None)
+
+
+def _likeness(one: str, other: str) -> float:
+    return SequenceMatcher(None, one, other).ratio()
 
 
 def _is_misnamed(
@@ -274,8 +280,23 @@ def _is_misnamed(
     is_unused_twin = is_uncalled and has_same_end and (has_port or not address.port)
     if call.in_file or not (is_same_port or is_unused_twin):
         return None
+    return is_inner and is_uncalled and bool(_databases_behind(manifests, service))
+
+
+def _is_same_database(manifests: Manifests, call: Call, name: str, service: Service) -> bool:
+    """Return whether both names mention the database behind a Service that nothing calls."""
+    other = service.metadata.name
+    return (
+        not (call.in_file or is_monitoring(other) or is_own(manifests, call, service))
+        and any(each in name and each in other for each in _databases_behind(manifests, service))
+        and _is_uncalled(manifests, service)
+    )
+
+
+def _databases_behind(manifests: Manifests, service: Service) -> list[str]:
+    """Return the image names of the well-known databases that the Service selects."""
     containers = (c for w in selected_workloads(manifests, service) for c in w.spec.containers)
-    return is_inner and is_uncalled and any(map(is_database, containers))
+    return [image_name_of(each) for each in containers if is_database(each)]
 
 
 def _is_uncalled(manifests: Manifests, service: Service) -> bool:

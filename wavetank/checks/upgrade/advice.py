@@ -274,7 +274,7 @@ def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
 def _check_replaced_scalers(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Report a new ScaledObject whose predecessor still exists when KEDA's webhook sees it."""
     old, before = inputs_of(upgrade.old), {each.title for each in upgrade.old.resources}
-    ignored = {each.title for each in (*upgrade.old.stand_ins, *upgrade.new.resources)}
+    ignored = {e.title for e in upgrade.old.stand_ins} | {e.title for e in upgrade.new.resources}
     ignored |= entries_of(upgrade.new).keys() - {each.title for each in upgrade.new.stand_ins}
     for each in upgrade.new.resources:
         if each.qualified_kind != SCALED_OBJECT or each.title in before:
