@@ -208,7 +208,8 @@ def _still_means(slot: Slot, original: Any, value: Any) -> bool:
 def without_stale_spellings(value: T) -> T:
     """Return the value without the original spelling of its own fields that have since changed."""
     rest: Rest = getattr(value, "rest", NOTHING)
-    for slot in layout(value.__class__) if rest else ():
+    kind: type = type(value)
+    for slot in layout(kind) if rest else ():
         if slot.key in rest and not _still_means(slot, rest[slot.key], getattr(value, slot.name)):
             rest = rest.discard(slot.key)
             value = evolve(value, rest=rest or NOTHING)

@@ -122,6 +122,7 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     (OperationKind.APPLY, "an_apply_takes_no_pod_away"): _Wording(
         "an autoscaler fights the manifest",
         "remove spec.replicas from the manifest",
+        Severity.WARNING,
     ),
     (OperationKind.FAILING, "a_drain_ends"): _Wording(
         "a drain waits for pods that fail",

@@ -495,5 +495,6 @@ def check_unique_names(objects: Sequence[Any], places: Sequence[SourceLocation])
         if first is not place:
             raise evolve(place, path="metadata.name").error(
                 f"duplicate {obj.kind} {meta.name!r}; first defined in {first.file}, document "
-                f"{first.document}, line {first.line}"
+                f"{first.document}, line {first.line}; remove one of them, or compare two versions "
+                "with `wavetank check NEW --from OLD`"
             )

@@ -264,7 +264,8 @@ def _is_misnamed(
     """Judge a name with more or fewer words than the Service's, as Helm's full names cause.
 
     Returns None if the Service was probably not meant, and else whether the evidence is strong.
-    It is for an init container that waits, and for a bundled database that nothing else calls.
+    It is if the words differ in the middle, and either an init container waits or the Service is a
+    bundled database that nothing else calls. Another prefix or suffix may name a separate install.
     """
     address, other = call.address, service.metadata.name
     is_inner = _has_inner_words(name, other)
@@ -273,7 +274,7 @@ def _is_misnamed(
     is_component = name.startswith(f"{other}-") or is_monitoring(other)
     if call.blocks:
         fits = has_port or not (address.port or is_component)
-        return not is_own(manifests, call, service) if fits else None
+        return (is_inner and not is_own(manifests, call, service)) if fits else None
     is_uncalled = _is_uncalled(manifests, service)
     has_same_end = name.rpartition("-")[2] == other.rpartition("-")[2]
     is_same_port = has_port and not address.is_implied

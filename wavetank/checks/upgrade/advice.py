@@ -274,8 +274,10 @@ def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
 def _check_replaced_scalers(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Report a new ScaledObject whose predecessor still exists when KEDA's webhook sees it."""
     old, before = inputs_of(upgrade.old), {each.title for each in upgrade.old.resources}
-    ignored = {e.title for e in upgrade.old.stand_ins} | {e.title for e in upgrade.new.resources}
-    ignored |= entries_of(upgrade.new).keys() - {each.title for each in upgrade.new.stand_ins}
+    stand_ins = {each.title for each in upgrade.new.stand_ins}
+    ignored = set(entries_of(upgrade.new)) - stand_ins
+    ignored.update(each.title for each in upgrade.old.stand_ins)
+    ignored.update(each.title for each in upgrade.new.resources)
     for each in upgrade.new.resources:
         if each.qualified_kind != SCALED_OBJECT or each.title in before:
             continue
