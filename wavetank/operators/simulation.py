@@ -6,10 +6,11 @@ watch events delivered, controllers run and user operations sent.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from wavetank.compat.imports import warn_deprecated
 from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.cluster import BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX
@@ -21,6 +22,9 @@ from wavetank.serve.fault_schedule import CONTROLLERS, WATCH, FaultSchedule
 from wavetank.serve.fault_schedule import USER as USERS
 from wavetank.serve.faults import crash_component
 from wavetank.serve.handler import IncomingRequest, WatchStream, encode_watch_events
+
+if TYPE_CHECKING:
+    import asyncio
 
 NETWORK_LATENCY_S = 0.001
 """One-way network latency, in seconds."""
@@ -55,6 +59,7 @@ class OperatorSimulation(OperatorCluster):
     - ``is_up``: whether the operator is running.
     - ``down``: if it is not, the seconds until its restart.
     - ``is_over``: whether the run has ended.
+    - ``stop``: called when the operator is killed, and when the run ends.
     """
 
     def __init__(
@@ -69,6 +74,7 @@ class OperatorSimulation(OperatorCluster):
         super().__init__(config, fate, lambda: self.agenda.now, QUIET_PERIOD_S)
         self.is_up = self.is_over = False
         self.down = 0.0
+        self.stop: Callable[[], None] = lambda: None
         self._asked: list[tuple[ServerConnection, IncomingRequest]] = []
         self._stirred = 0.0
         self._watches: dict[str, tuple[ServerConnection, WatchStream, str]] = {}
@@ -125,6 +131,20 @@ class OperatorSimulation(OperatorCluster):
         self._look_ahead()
 
     # -- The operator's requests ------------------------------------------------------------------
+
+    def connect(
+        self, loop: asyncio.AbstractEventLoop, protocol: asyncio.BaseProtocol
+    ) -> asyncio.Transport:
+        """Open a connection for an operator in this process. Deprecated.
+
+        Raises ``ConnectionRefusedError`` if the operator is down.
+        """
+        from wavetank.compat.in_process.transport import MemoryTransport
+
+        warn_deprecated("OperatorSimulation.connect", "wavetank.operators.runner.run_operator")
+        if not self.is_up:
+            raise ConnectionRefusedError("the operator has been killed")
+        return MemoryTransport(loop, protocol, self.ask)
 
     def ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
         """Queue a request to be handled after the network latency."""
@@ -213,6 +233,7 @@ class OperatorSimulation(OperatorCluster):
         for name, (talk, _, _) in tuple(self._watches.items()):
             talk.is_closed = True
             self._end(name, talk)
+        self.stop()
 
     # -- Users ------------------------------------------------------------------------------------
 
@@ -274,6 +295,7 @@ class OperatorSimulation(OperatorCluster):
         self._sync()
         self.finish()
         self.is_over = True
+        self.stop()
 
 
 def _request_sort_key(each: tuple[ServerConnection, IncomingRequest]) -> tuple[str, str, bytes]:

@@ -1,0 +1,128 @@
+"""Patches the wall clock, randomness and KUBECONFIG so that an operator is deterministic.
+
+The patches apply only while the operator runs and are undone afterwards.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import json
+import logging
+import os
+import random
+import socket
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+from shutil import rmtree
+from typing import Any
+from unittest.mock import patch
+
+from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
+from wavetank.compat.in_process.event_loop import HOST, PORT
+from wavetank.model.worlds.served import BEGINS
+from wavetank.operators.timer_queue import TimerQueue
+from wavetank.serve.cluster import build_kubeconfig
+from wavetank.support.errors import BadInput
+
+
+class _WarningCapture(logging.Handler):
+    """A log handler that sends warnings and errors to a callback instead of the terminal."""
+
+    def __init__(self, hear: Callable[[str], None]) -> None:
+        super().__init__(logging.WARNING)
+        self._hear = hear
+
+    def emit(self, record: logging.LogRecord) -> None:
+        self._hear(record.getMessage())
+
+
+KUBECONFIG_CACHING_MODULES = (
+    "kubernetes.config.kube_config",
+    "kubernetes_asyncio.config.kube_config",
+)
+"""Client modules that read KUBECONFIG once, at import time."""
+
+
+@cache
+def _kubeconfig_path() -> str:
+    """Return the path of a kubeconfig for the simulator, written once per process."""
+    folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
+    atexit.register(rmtree, folder, ignore_errors=True)
+    path = folder / "kubeconfig"
+    path.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), encoding="utf-8")
+    return str(path)
+
+
+_REAL_AS_COMPLETED = asyncio.as_completed
+
+
+def _as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
+    """Deterministic ``asyncio.as_completed``. The original starts tasks in memory-address order."""
+    return _REAL_AS_COMPLETED([asyncio.ensure_future(each) for each in fs], timeout=timeout)
+
+
+@contextmanager
+def deterministic_environment(
+    agenda: TimerQueue, seed: int, connect: Callable[..., Any], hear: Callable[[str], None]
+) -> Iterator[Callable[[int], None]]:
+    """Make the process deterministic inside the ``with`` block.
+
+    Yields a function to call at each start of the operator; it reseeds the random generators.
+    ``connect`` creates blocking sockets, and ``hear`` receives the operator's warnings.
+
+    Raises ``BadInput`` if time-machine is not installed.
+    """
+    try:
+        travel: Any = import_module("time_machine").travel
+    except ModuleNotFoundError:
+        raise BadInput(
+            "--operator needs time-machine, which is not installed: pip install time-machine"
+        ) from None
+    entropy = random.Random()
+
+    def begin(life: int) -> None:
+        random.seed(f"{seed} {life}")
+        entropy.seed(f"{seed} {life} uids")
+
+    def sleep(seconds: float) -> None:
+        deadline = agenda.now + seconds
+        while agenda.now < deadline:
+            agenda.go_on(deadline)
+
+    root = logging.getLogger()
+    level, handlers, state = root.level, root.handlers[:], random.getstate()
+    with ExitStack() as stack:
+        config_path = _kubeconfig_path()
+        stack.enter_context(patch.dict(os.environ, {"KUBECONFIG": config_path}))
+        for name in KUBECONFIG_CACHING_MODULES:
+            if name in sys.modules:
+                location = "KUBE_CONFIG_DEFAULT_LOCATION"
+                stack.enter_context(patch.object(sys.modules[name], location, config_path))
+        for name in ("HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"):
+            os.environ.pop(name, None)
+        stack.enter_context(patch.object(os, "urandom", entropy.randbytes))
+        stack.enter_context(patch.object(random, "_urandom", entropy.randbytes))
+        stack.enter_context(patch.object(time, "sleep", sleep))
+        stack.enter_context(patch.object(asyncio, "as_completed", _as_completed))
+        stack.enter_context(patch.object(socket, "create_connection", connect))
+        try:
+            urllib3: Any = import_module("urllib3.util.connection")
+            stack.enter_context(patch.object(urllib3, "create_connection", connect))
+        except ModuleNotFoundError:
+            pass
+        clock = stack.enter_context(travel(BEGINS, tick=False))
+        agenda.on_time = lambda now: clock.move_to(BEGINS + now)
+        root.handlers[:] = [_WarningCapture(hear)]
+        try:
+            yield begin
+        finally:
+            root.handlers[:] = handlers
+            root.setLevel(level)
+            random.setstate(state)
