@@ -24,7 +24,7 @@ MANY_NODES = 50
 """The number of nodes from which looking a score up is cheaper than computing it."""
 
 VERSIONS_KEPT = 20
-"""How many scores a query keeps for each node that it is asked about."""
+"""How many scores a query keeps for each node that it evaluates."""
 
 
 def tally(

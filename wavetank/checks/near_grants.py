@@ -17,7 +17,7 @@ _WRITES = {"create", "update", "patch", "*"}
 
 
 class NearGrant(NamedTuple):
-    """Why a grant misses (``cause``), its ``fix``, and whether it ``is_certain`` to be a fault."""
+    """Why a grant does not apply (``cause``), its ``fix``, and whether that ``is_certain``."""
 
     cause: str
     fix: str

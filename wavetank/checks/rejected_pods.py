@@ -1,4 +1,4 @@
-"""Words the finding for a workload whose pods the API server rejects: the cause, at its field."""
+"""Builds the finding for a workload whose pods the API server rejects, with the cause and field."""
 
 from __future__ import annotations
 

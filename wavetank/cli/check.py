@@ -74,8 +74,8 @@ examples:
   wavetank check k8s/ --with slo.py --start-converged --faults none --user-operations rollout
   wavetank check k8s/ --strict --accept 'service-selects-no-pods=Service prod/vault-active'
 
-exit codes: 0 no errors (see --fail-on), 1 errors, 2 bad input,
-3 undecided (--timeout reached, kinds that are not modelled, too many pods, or nothing to check)
+exit codes: 0 no errors (see --fail-on), 1 errors, 2 bad input, 3 undecided (--timeout or another
+limit was reached, the verdict depends on a kind that is not modelled, or there is nothing to check)
 """
 
 MAX_DEFAULT_JOBS = 4

@@ -86,13 +86,14 @@ examples:
   wavetank hunt --operator my_operator.py k8s/
   wavetank hunt --operator k8s/ -- ./manager --kubeconfig {kubeconfig}
 
-The same seed produces the same runs. --timeout only decides where they stop; it also limits
-shrinking, which gets at least a few seconds.
+The same seed produces the same runs, except those of a COMMAND. --timeout only decides where they
+stop; it also limits shrinking, which gets at least a few seconds.
 
 exit codes: 0 no violation, 1 counterexample, 2 bad input, 3 undecided (a liveness bound was
-exceeded without a cycle, the injected bug was not found, or some manifests were not simulated), 130
-interrupted before any violation. With --tour: 0 if every bug was found and nothing else, 1
-for a violation without an injected bug, 3 if a bug was missed.
+exceeded without a cycle, the injected bug was not found, some manifests were not simulated, or an
+operator's run could not be judged or repeated), 130 interrupted before any violation. With --tour:
+0 if every bug was found and nothing else, 1 for a violation without an injected bug, 3 if a bug was
+missed.
 """
 
 SHORT_HUNT_SECONDS = 5
@@ -135,7 +136,11 @@ def add_to(commands: Any) -> None:
         old=["--world", "--layer"],
     )
     add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
-    add("--invariant", metavar="INVARIANT", help="Check only this invariant (default: all)")
+    add(
+        "--invariant",
+        metavar="INVARIANT",
+        help="Check only this invariant; with --operator, a comma-separated list (default: all)",
+    )
     add_refine_option(parser)
     add_extension_option(parser)
     add_limit_options(parser, DEFAULT_BUDGET)
@@ -145,8 +150,8 @@ def add_to(commands: Any) -> None:
         nargs="?",
         const="",
         metavar="FILE",
-        help="Test a real operator: a Python file or module that uses kopf or defines "
-        "`async def main()`, or else the COMMAND after --",
+        help="Test a real operator: a Python file or module with kopf handlers, a "
+        "`main()` or a `__main__` block, or else the COMMAND after --",
     )
     add(
         "--script",

@@ -47,7 +47,7 @@ def add_to(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "live",
-        description="Run a real three-member etcd cluster under faults, and check its guarantees.",
+        description="Run a real etcd cluster under faults, and check its guarantees.",
         epilog=EPILOG,
     )
     add = parser.add_argument

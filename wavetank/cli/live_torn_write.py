@@ -50,7 +50,7 @@ def _print_run(run: TornWriteRun) -> None:
     print_line(f"{TITLES[run.is_torn]}:")
     if not run.derailed:
         elected = ", ".join(f"member {member} in term {term}" for term, member in run.elections)
-        print_line(f"  elected during the partition: {elected or 'nobody'}")
+        print_line(f"  elected during the partition: {elected or 'no leader'}")
     for sentence in run.violations:
         print_line(f"  VIOLATED  {sentence}")
     for sentence in run.undecided:

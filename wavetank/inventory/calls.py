@@ -1,4 +1,4 @@
-"""Who calls whom: the addresses in each workload's environment, commands and mounted ConfigMaps.
+"""Calls between workloads: the addresses in their environment, commands and mounted ConfigMaps.
 
 Secrets are not read, so that their values cannot reach a message.
 """

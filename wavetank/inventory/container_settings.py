@@ -1,4 +1,4 @@
-"""What a container is told: its command line and its environment, as far as the input shows."""
+"""A container's command line and environment, as far as the input shows them."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from wavetank.model.same import once
 WORKLOAD_RESOURCES = ("pods", "deployments", "statefulsets", "daemonsets")
 
 SERVING_CERT_ANNOTATION = "serving-cert-secret-name"
-"""Ends the annotations with which OpenShift is asked to create a Secret for a Service."""
+"""The suffix of the annotations that make OpenShift create a Secret for a Service."""
 
 _CREATED_NAME = re.compile(
     r"(?:secret|configmap)(?:[-_]?name)?[= ]+"
@@ -51,7 +51,7 @@ def has_operator(manifests: Manifests) -> bool:
 def is_created_at_runtime(manifests: Manifests, kind: str, name: str) -> bool:
     """Return whether a Job or an operator is configured to create this Secret or ConfigMap.
 
-    Either it is told to, or a role allows the creation and a program's settings name the object.
+    Either its creation is requested, or a role allows it and a program's settings name the object.
     """
     if name in _requested_names(manifests):
         return True

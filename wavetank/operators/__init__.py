@@ -1,1 +1,1 @@
-"""Runs real operators against the simulator, in one process and event loop, on simulated time."""
+"""Tests real operators: Python ones in a sandbox on simulated time, and others as processes."""

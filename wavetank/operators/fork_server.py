@@ -1,4 +1,4 @@
-"""Starts and stops the fork server from which each life of a Python operator is forked."""
+"""Starts and stops the fork server that forks a process for each start of a Python operator."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ class ForkServer:
         self.channel.send(program.name, path and str(path.resolve()), BEGINS, str(namespace))
 
     def fork(self, now: float, seed: str) -> None:
-        """Start a life of the operator at the simulated time ``now``."""
+        """Start an operator process at the simulated time ``now``."""
         libraries, self.libraries = self.libraries, []
         self.channel.send(now, seed, libraries)
 

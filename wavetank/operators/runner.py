@@ -76,7 +76,7 @@ def run_operator(
         supervisor = _Supervisor(server, tank)
         supervisor.run()
     except BaseException:
-        server.close()  # a life may still be using the channel
+        server.close()  # an operator process may still be using the channel
         _fork_server.cache_clear()
         raise
     return OperatorRun(

@@ -34,7 +34,7 @@ class UserOperation:
 
     - ``words``: a description of the operation, for reports.
     - ``method``, ``path``, ``body``: the HTTP request.
-    - ``is_guess``: whether it sets a made-up value, which may be invalid for the operator.
+    - ``is_guess``: whether it sets a generated value, which may be invalid for the operator.
     """
 
     words: str
@@ -139,7 +139,7 @@ class GeneratedUser:
         return tuple(operation for life in lives for operation in life)
 
     def random_operations(self, seed: int) -> Operations:
-        """Return a random life for each object, interleaved."""
+        """Return a random sequence of operations for each object, interleaved."""
         random = Random(f"errands {seed}")
         subjects = (*self._resources, *([self._namespace] if random.random() < 0.25 else ()))
         interleaved, pending = [], []

@@ -35,7 +35,7 @@ MAY_LAG = _OF_VOLUMES.union(_BY_KIND.values())
 
 
 def idle_for(pod: Pod, cache: WatchCache | None) -> frozenset[ProcessName]:
-    """Return the controllers that have no claim of the pod, or no object of theirs, to act on."""
+    """Return the controllers that have nothing to reconcile for this pod or its volume claims."""
     idle = frozenset() if any(claims_of(pod)) else _OF_VOLUMES
     if cache is None or pod.metadata.finalizers:  # the Job controller releases orphaned pods
         return idle

@@ -1,8 +1,8 @@
 """A watchdog process that cleans up if wavetank is killed with no chance to do so itself.
 
-wavetank tells it about child processes and temporary folders through a pipe. When the pipe closes,
-it kills and removes those that were not released. Unlike Linux's parent-death signal, this works on
-macOS and for children that a thread has started.
+wavetank registers child processes and temporary folders through a pipe. When the pipe closes,
+the watchdog kills and removes those that were not released. Unlike Linux's parent-death signal,
+this works on macOS and for children that a thread has started.
 
 This file is also the watchdog's program, so it imports only the standard library.
 """

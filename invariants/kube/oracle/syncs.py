@@ -36,7 +36,7 @@ _RECORDED: dict[str, tuple[str, ...] | None] = {
     CRON_JOB_CONTROLLER: ("CronJob", "Job"),
     TTL_CONTROLLER: ("Job",),
 }
-"""The controllers, with the kinds that tell them from a user's controller of that name, if any."""
+"""The controllers, with any kinds that distinguish them from a user's controller of that name."""
 
 Call = tuple[Any, Response]
 """A request and its response."""

@@ -1,6 +1,6 @@
 """Parser for regular expressions in RE2's syntax, as Go's ``regexp/syntax`` accepts them.
 
-The result only has to tell whether a text matches, so captures and greediness are dropped. Unicode
+The result only has to show whether a text matches, so captures and greediness are dropped. Unicode
 scripts (``\\p{Greek}``) are not understood, because Python has no table of them.
 """
 

@@ -34,7 +34,7 @@ SHUTDOWN_MARGIN = 10
 
 
 def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect the containers whose hook, plus any declared shutdown, fills the grace period."""
+    """Find containers whose hook, plus any declared shutdown, may fill the grace period."""
     for workload in all_pod_sources(manifests):
         if workload.spec.restart_policy != "Always":
             continue

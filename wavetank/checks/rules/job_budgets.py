@@ -31,7 +31,7 @@ RUN_SECONDS = 3600
 
 
 def suspect_job_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect each budget that selects both kinds of pods."""
+    """Yield a suspected finding for each budget that selects both kinds of pods."""
     for budget in manifests.of_kind("PodDisruptionBudget"):
         selected = selected_workloads(manifests, budget)
         servers = [w for w in selected if w.replicas and w.spec.restart_policy == "Always"]

@@ -242,7 +242,7 @@ def _suspect_deadlines(
 def _suspect_replacement(
     workload: Workload, behaviours: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
-    """Suspect that the next run replaces one that is still running."""
+    """Check whether the next run may replace one that is still running."""
     spec, seconds = workload.template_of.spec, _run_seconds(workload, behaviours)
     if getattr(spec, "concurrency_policy", "") != "Replace" or seconds <= 60:
         return

@@ -41,7 +41,7 @@ NOT_ENFORCED = FindingType(
 
 
 def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield findings for each workload that its namespace's Pod Security labels object to."""
+    """Yield findings for each workload that violates its namespace's Pod Security levels."""
     namespaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
     labels = {name: each.metadata.labels for name, each in namespaces.items()}
     for name in labels:

@@ -51,7 +51,7 @@ _OWN_PORT = re.compile(
 
 
 def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect the pods in which two containers list or listen on the same port."""
+    """Find the pods in which two containers list or listen on the same port."""
     for workload in all_pod_sources(manifests):
         containers = list(concurrent_containers_of(workload))
         if len(containers) < 2:

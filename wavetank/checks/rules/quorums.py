@@ -49,7 +49,7 @@ _JETSTREAM = re.compile(
 
 
 def suspect_quorums(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect ordered starts, and headless Services that hide the members that are not ready."""
+    """Find ordered starts, and headless Services that omit the members that are not ready."""
     for workload in workloads_of(manifests):
         owner = workload.template_of
         if workload.kind != "StatefulSet" or workload.replicas < 2 or owner.status.ready_replicas:

@@ -84,7 +84,7 @@ def check_role_references(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield findings for subjects that miss an account of the input, by namespace or by name.
+    """Yield findings for subjects with the wrong namespace or name of an account in the input.
 
     An account in a namespace where the input runs nothing is taken to be another application's.
     """
@@ -127,7 +127,7 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _is_near(name: str, other: str) -> bool:
-    """Return whether the names differ by a slip, a prefix or a suffix."""
+    """Return whether the names differ by a typo, a prefix or a suffix."""
     short, long = sorted((name, other), key=len)
     return f"-{short}-" in f"-{long}-" or bool(get_close_matches(name, [other], cutoff=0.8))
 
@@ -143,7 +143,7 @@ def _may_be_generated(manifests: Manifests, namespace: str, name: str) -> bool:
 
 
 def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield a finding for a workload that runs as ``default`` and not as its bound namesake."""
+    """Report a workload that runs as ``default`` although a bound account has its name."""
     workloads = all_pod_sources(manifests)
     bound = {(space, name) for b in _bindings(manifests) for _, space, name in _accounts_in(b)}
     idle = bound - {(each.namespace, account_name_of(each)) for each in workloads}
@@ -165,7 +165,7 @@ def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield a finding for each need of a workload that its ServiceAccount is not allowed."""
+    """Yield a finding for each permission that a workload needs and its ServiceAccount lacks."""
     for workload in all_pod_sources(manifests):
         needs = list(needs_of(manifests, workload))
         if not needs or not _has_all_bindings(manifests, workload):

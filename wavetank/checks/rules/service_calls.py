@@ -90,7 +90,7 @@ def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
 def _cannot_resolve(call: Call) -> bool:
     """Return whether a pod without cluster DNS evidently has no other way to resolve the name.
 
-    Whoever chooses a resolver may have made it forward the cluster's domain.
+    A custom resolver may forward the cluster's domain to cluster DNS.
     """
     fields = call.caller.spec.rest
     if call.is_imported or within(fields, "dnsConfig").keys() & {"nameservers", "searches"}:
@@ -345,7 +345,7 @@ def _has_inner_words(one: str, other: str) -> bool:
 
 
 def _is_typo(one: str, other: str) -> bool:
-    """Return whether two names differ by a slip in one word, and not by a number or version."""
+    """Return whether two names differ by a typo in one word, and not by a number or version."""
     words = one.split("-"), other.split("-")
     if len(words[0]) != len(words[1]) or re.sub(r"\d", "", one) == re.sub(r"\d", "", other):
         return False

@@ -232,7 +232,7 @@ def _served_webhooks(manifests: Manifests) -> list[_Webhook]:
 
 
 def suspect_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect webhooks that wait for themselves or for each other once their pods are lost."""
+    """Find webhooks that may wait for themselves or for each other once their pods are lost."""
     hooks, admission = _served_webhooks(manifests), Admission(manifests)
     waits = {index: list(_waits_of(hook, hooks, admission)) for index, hook in enumerate(hooks)}
     reported: set[frozenset[str]] = set()
@@ -332,7 +332,7 @@ def _advise_exclusion(
 
 
 def suspect_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Suspect a webhook for the Leases of the controllers that would bring its pods back."""
+    """Find a webhook that intercepts the Leases of the controllers that recreate its pods."""
     lease = Lease(ObjectMeta("kube-controller-manager", LEADER_LEASES))
     admission = Admission(manifests)
     for hook in _served_webhooks(manifests):

@@ -170,7 +170,7 @@ def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
 
 
 def _check_expansion(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[ManifestFinding]:
-    """Ask the admission plugin for growing claims, which simulated clusters do not enable."""
+    """Run the admission plugin for claim resizes, which simulated clusters do not enable."""
     if new.obj.kind != "PersistentVolumeClaim":
         return
     name = class_name(old.obj)

@@ -183,7 +183,7 @@ def _rank(entry: Entry) -> tuple[int, str]:
 
 
 def _choose_tool(before: dict[str, Entry], after: dict[str, Entry]) -> str:
-    """A cluster records its tool. Two sets of manifests are two versions of one whole."""
+    """A dump's metadata names its tool. Two sets of manifests are two versions of one release."""
     if any(each.is_live for each in before.values()):
         is_release = any(e.annotation(RELEASE_NAME) for name, e in before.items() if name in after)
         labels = (each.obj.metadata.labels for name, each in before.items() if name in after)

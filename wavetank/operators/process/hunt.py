@@ -1,7 +1,7 @@
 """The operator hunt for a process, whose runs differ in timing even with the same faults.
 
-A run ends as soon as its state is the expected one, so only suspects wait long. A suspect is
-compared with a new, patient fault-free run, and counts only if it happens again.
+A run ends as soon as its state is the expected one, so only suspected violations wait long.
+Each is compared with a new fault-free run at full patience, and counts only if it happens again.
 """
 
 from __future__ import annotations

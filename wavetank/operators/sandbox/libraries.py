@@ -1,4 +1,4 @@
-"""Tells the operator's code from its libraries, which the fork server imports once for all."""
+"""Distinguishes the operator's code from its libraries, which the fork server imports once."""
 
 from __future__ import annotations
 

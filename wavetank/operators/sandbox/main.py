@@ -1,4 +1,4 @@
-"""The fork server, and the life of each operator process that it forks."""
+"""The fork server, and the entry point of each operator process that it forks."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ MAX_MESSAGE_LENGTH = 160
 
 
 def serve(reading: int, writing: int) -> None:
-    """Prepare this process, then fork one life for each request until the channel closes."""
+    """Prepare this process, then fork an operator for each request until the channel closes."""
     channel = Channel(reading, writing)
     name, path, begins, namespace_file = channel.receive()
     scheduler = Scheduler(channel)

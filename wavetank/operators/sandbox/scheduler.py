@@ -90,7 +90,7 @@ class Scheduler:
         self._turns = 0
 
     def start(self, now: float) -> None:
-        """Begin a life of the operator in this process."""
+        """Prepare this process to run the operator."""
         self.is_started = True
         self._reports.clear()
         self._refused.clear()
