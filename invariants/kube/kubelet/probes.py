@@ -262,8 +262,7 @@ def _pods_that_failed_by_themselves(
             failed = [] if was is sandbox else _failed_containers(sandbox)
             if failed and (
                 before is None
-                or was is None
-                or not was.containers  # restored from its status after a reboot
+                or was is None  # restored from its status after a reboot
                 or any(run.behaviour for run in failed)
                 or not _is_kubelet_step(before, after, node)
             ):
