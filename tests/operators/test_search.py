@@ -1,6 +1,8 @@
 """The order of faults, the user's operations, and the options of ``hunt --operator``."""
 
 import json
+from contextlib import redirect_stderr
+from io import StringIO
 from itertools import islice
 
 import pytest
@@ -152,3 +154,15 @@ def test_the_secrets_of_a_script_are_not_saved(tmp_path):
     plan = OperatorPlan(0, read_script(tmp_path / "script.yaml", config).operations)
     trace = attach_plan(Session(config).trace(), plan, "operator.py")
     assert "stringData" in trace.made_by["plan"] and "hunter2" not in trace.made_by["plan"]
+
+
+def test_feature_gates_reach_the_cluster_of_the_hunt(monkeypatch):
+    def stop(paths, feature_gates=""):
+        raise BadInput(f"loaded with {feature_gates}")
+
+    monkeypatch.setattr("wavetank.serve.cluster.load_cluster_config", stop)
+    gates = "MaxUnavailableStatefulSet=true"
+    operator = ["hunt", "--operator", str(EXAMPLES / "websites.py"), str(EXAMPLES)]
+    with redirect_stderr(StringIO()) as error:
+        assert main([*operator, "--feature-gates", gates, "--no-save"]) == 2
+    assert f"loaded with {gates}" in error.getvalue()

@@ -53,7 +53,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
     without = excluded_faults(options)
     budget = budget_of(options, DEFAULT_BUDGET)
     folder = trace_folder_of(options)
-    config = load_cluster_config(options.manifests)
+    config = load_cluster_config(options.manifests, options.manifest_gates)
     user = None if options.script is None else read_script(options.script, config)
     hunt = runner.OperatorHunt(
         OperatorProgram(options.operator),

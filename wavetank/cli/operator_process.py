@@ -89,7 +89,7 @@ def hunt_process(options: argparse.Namespace) -> int:
     without = excluded_faults(options)
     budget = budget_of(options, None if options.runs else DEFAULT_PROCESS_BUDGET)
     folder = trace_folder_of(options)
-    config = load_cluster_config(options.manifests)
+    config = load_cluster_config(options.manifests, options.manifest_gates)
     if options.controllers is not None:
         config = with_controllers(config, options.controllers)
     hunt = ProcessHunt(
