@@ -8,6 +8,7 @@ a placeholder. Lists are compared without regard to order.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from itertools import takewhile
@@ -33,6 +34,8 @@ OPTIONAL = "<any value, or none>"
 OTHER_KEYS = "<other keys>"
 """A key that allows a map to have keys that are not listed."""
 CONCEALED = "<a different secret value>"
+_SECRET_FIELDS = ("data", "annotations")
+"""The fields of a Secret whose values are never shown or saved."""
 
 _TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?([.,]\d+)?(Z|[+-]\d\d:?\d\d)?")
 _ADDRESS = re.compile(r"\b\d{1,3}(\.\d{1,3}){3}\b")
@@ -141,21 +144,31 @@ def describe_final_differences(expected: Entries, found: Entries) -> Iterator[st
     required = [entry for entry in expected if entry[1] != OPTIONAL]
     optional = [name for name, content in expected if content == OPTIONAL]
     pairs, missing, extra = _pair(required, found, _entry_distance)
-    lines = [f"{name} is missing, but exists in a fault-free run" for name, _ in missing]
-    lines += [
-        f"{name} exists, but does not in a fault-free run"
-        for name, _ in extra
-        if not any(fnmatchcase(name, pattern) for pattern in optional)
-    ]
+    absent = Counter(name for name, _ in missing)
+    surplus = Counter(n for n, _ in extra if not any(fnmatchcase(n, each) for each in optional))
+    paired = Counter(name for _, (name, _) in pairs)
+    lines = []
+    for name in {**absent, **surplus}:
+        if paired[name]:  # objects with generated names share one name here
+            now, wanted = paired[name] + surplus[name], paired[name] + absent[name]
+            lines.append(f"{name} exists {_times(now)}, but {_times(wanted)} in a fault-free run")
+        elif name in absent:
+            lines.append(f"{name} is missing, but exists in a fault-free run")
+        else:
+            lines.append(f"{name} exists, but does not in a fault-free run")
     for (_, wanted), (name, content) in pairs:
         for path, one, other in _differences(wanted, content):
-            if _is_secret(name) and path.startswith("data"):
+            if _is_secret(name) and path.startswith(_SECRET_FIELDS):
                 lines.append(f"{name}: {path} differs from a fault-free run")
             elif path == "being deleted" and other:
                 lines.append(f"{name} is still being deleted, but is not in a fault-free run")
             else:
                 lines.append(f"{name}: {path} is {_show(other)} instead of {_show(one)}")
     yield from sorted(lines)
+
+
+def _times(count: int) -> str:
+    return "once" if count == 1 else f"{count} times"
 
 
 def _show(value: Any) -> str:
@@ -285,6 +298,13 @@ def _widen(expected: Any, found: Any) -> Any:
     return OPTIONAL if expected is None or found is None else ANY
 
 
+def _conceal_values(expected: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        key: value if value in (ANY, OPTIONAL) else ANY if found.get(key) == value else CONCEALED
+        for key, value in expected.items()
+    }
+
+
 def conceal_secrets(expected: Entries, found: Entries) -> Entries:
     """Return an expectation without Secret values, which gives the same verdict on ``found``.
 
@@ -294,18 +314,12 @@ def conceal_secrets(expected: Entries, found: Entries) -> Entries:
     def conceal(name: str, content: Any, actual: Mapping[str, Any]) -> list[Any]:
         if not (_is_secret(name) and isinstance(content, dict)):
             return [name, content]
-        if not isinstance(data := content.get("data"), dict):
-            return [name, content]
-        values = actual.get("data") or {}
         hidden = {
-            key: value
-            if value in (ANY, OPTIONAL)
-            else ANY
-            if values.get(key) == value
-            else CONCEALED
-            for key, value in data.items()
+            field: _conceal_values(content[field], actual.get(field) or {})
+            for field in _SECRET_FIELDS
+            if isinstance(content.get(field), dict)
         }
-        return [name, {**content, "data": hidden}]
+        return [name, {**content, **hidden}]
 
     pairs, unpaired, _ = _pair(expected, found, _entry_distance)
     return [conceal(one[0], one[1], other[1]) for one, other in pairs] + [

@@ -71,6 +71,14 @@ def test_a_wrong_secret_is_reported_without_its_value(tmp_path):
     assert replay(load_trace(text, "it")).outcome == "same"
 
 
+def test_objects_with_a_generated_name_are_counted():
+    one, two = ([["Job a/run-*", {}]] * count for count in (1, 2))
+    assert [*describe_final_differences(one, two), *describe_final_differences(two, one)] == [
+        "Job a/run-* exists 2 times, but once in a fault-free run",
+        "Job a/run-* exists once, but 2 times in a fault-free run",
+    ]
+
+
 def test_objects_with_random_names_are_paired_by_content():
     def workers(*sizes, suffixes):
         return [

@@ -23,11 +23,17 @@ from wavetank.model.apiserver.last_applied import ANNOTATION as LAST_APPLIED
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.support.secret_annotations import REDACTED, is_public_annotation
-from wavetank.traces.tokens import TOKEN_PREFIX, without_tokens
+from wavetank.traces.tokens import without_tokens
 from wavetank.traces.trace import Trace
 
 _PUBLIC_FIELDS = ("apiVersion", "kind", "type", "immutable")
 _SECRETS_PATH = re.compile(r"/+api/+v1/+(namespaces/+[^/]+/+)?secrets(/|$)")
+_EVENTS_PATH = re.compile(r"/+(api|apis/+events\.k8s\.io)/+v1/+namespaces/+[^/]+/+events(/|$)")
+
+_FREE_TEXT_FIELDS = frozenset(
+    ("annotations", "args", "binaryData", "command", "data", "message", "note", "value")
+)
+"""Fields that accept any text, so a copied value can be replaced without making them invalid."""
 
 _LARGE_VALUE = 32 * 1024
 """Length from which a placeholder is as long as its value, so that size limits still apply."""
@@ -81,10 +87,12 @@ class Redactor:
         """Redact the Secrets and tokens in a request, and in the responses of its webhooks."""
         is_of_secrets = bool(_SECRETS_PATH.match(unquote(call.request.path)))
         call = self._body(call, is_of_secrets and call.method != "DELETE")
-        if TOKEN_PREFIX in call.body or TOKEN_PREFIX in call.path:
-            call = attrs.evolve(
-                call, body=without_tokens(call.body), path=without_tokens(call.path)
-            )
+        body, path = without_tokens(call.body), without_tokens(call.path)
+        if self._placeholders and _EVENTS_PATH.match(path) and (event := json_object(body)):
+            redacted = self._copies(event)  # kopf, for one, posts log messages as Events
+            body = body if redacted == event else json.dumps(redacted)
+        if (body, path) != (call.body, call.path):
+            call = attrs.evolve(call, body=body, path=path)
         if not call.webhooks:
             return call
         replies = tuple(self._reply(each, is_of_secrets) for each in call.webhooks)
@@ -92,18 +100,40 @@ class Redactor:
 
     def _reply(self, reply: WebhookReply, is_of_secrets: bool) -> WebhookReply:
         body = reply.body
-        if body and (is_of_secrets or "Secret" in body):
+        if body and (is_of_secrets or "Secret" in body or self._placeholders):
             data = json.loads(body)
-            is_patch = is_of_secrets and isinstance(data, list)
-            body = json.dumps(
-                [*map(self._patch_operation, data)] if is_patch else self._embedded(data)
-            )
+            if not isinstance(data, list):
+                redacted = self._embedded(data)
+            elif is_of_secrets:
+                redacted = [*map(self._patch_operation, data)]
+            else:
+                redacted = [*map(self._injected_copies, self._embedded(data))]
+            body = body if redacted == data else json.dumps(redacted)
         denial = reply.denial and json.dumps(self._messages(json.loads(reply.denial)))
         warnings = tuple(map(self._messages, reply.warnings))
         failure = self._messages(reply.failure)
         return attrs.evolve(
             reply, body=without_tokens(body), denial=denial, warnings=warnings, failure=failure
         )
+
+    def _injected_copies(self, operation: Any) -> Any:
+        """Redact the known values that a webhook's patch copies into another kind of object."""
+        if not isinstance(operation, dict) or "value" not in operation:
+            return operation
+        is_free_text = not _FREE_TEXT_FIELDS.isdisjoint(str(operation.get("path")).split("/"))
+        redact = self._messages if is_free_text else self._copies
+        return {**operation, "value": redact(operation["value"])}
+
+    def _copies(self, data: Any) -> Any:
+        """Redact the known values in the fields of JSON data that accept any text."""
+        if isinstance(data, list):
+            return [self._copies(each) for each in data]
+        if not isinstance(data, dict) or data.get("kind") == "Secret":
+            return data
+        return {
+            key: self._messages(value) if key in _FREE_TEXT_FIELDS else self._copies(value)
+            for key, value in data.items()
+        }
 
     def _messages(self, data: Any) -> Any:
         """Redact each string of JSON data as free text."""
@@ -133,10 +163,19 @@ class Redactor:
 
     def free_text(self, text: str) -> str:
         """Replace the values seen so far wherever a message quotes them."""
-        for value, placeholder in sorted(self._placeholders.items(), key=lambda row: -len(row[0])):
-            if len(value) >= _SHORT_VALUE:
-                text = text.replace(value.decode(errors="replace"), placeholder)
-                text = text.replace(b64encode(value).decode(), _encode(placeholder))
+        quoted = {
+            form: replacement
+            for value, placeholder in self._placeholders.items()
+            if len(value) >= _SHORT_VALUE
+            for form, replacement in (
+                (value.decode(errors="replace"), placeholder),
+                (b64encode(value).decode(), _encode(placeholder)),
+            )
+            if form in text
+        }
+        if quoted:  # in one pass, because a value can be part of a placeholder
+            pattern = "|".join(map(re.escape, sorted(quoted, key=len, reverse=True)))
+            text = re.sub(pattern, lambda found: quoted[found[0]], text)
         return without_tokens(text)
 
     def _embedded(self, data: Any) -> Any:

@@ -1,0 +1,76 @@
+"""An operator's trace has no Secret value, and replays with the same evidence."""
+
+from base64 import b64encode
+
+import pytest
+
+from tests.operators.support import EXAMPLES, MAPS, after_creation, hunt_for, on_write
+from wavetank.traces.replay import replay
+from wavetank.traces.trace_file import dump_trace, load_trace
+
+SAME_END = "the_end_is_as_if_nothing_had_gone_wrong"
+VALUE = "correct-horse"
+
+OPERATOR = f"""
+VALUE, CORE = {VALUE!r}, "/api/v1/namespaces/default"
+
+def reconcile(site):
+    if "status" not in site:
+        is_new = ask("POST", MAPS, child(site, "first"))["code"] == 201
+        if is_new:
+            ask("POST", MAPS, child(site, "second"))
+        for response in act(site, is_new):
+            assert response["code"] < 300, response
+        set_status(site, done=True)
+
+def act(site, is_new):
+"""
+
+ACTS = {
+    "annotates its Secret": """
+    secret = child(site, "login", stringData={"password": VALUE})
+    secret["metadata"]["annotations"] = {"previous": VALUE}
+    yield ask("POST", SECRETS, secret)
+""",
+    "fills in a user's Secret": """
+    patch = {"metadata": {"annotations": {"previous": VALUE}}, "stringData": {"password": VALUE}}
+    yield ask("PATCH", f"{SECRETS}/given", patch)
+""",
+    "gets an annotation wrong": """
+    patch = {"metadata": {"annotations": {"previous": f"{VALUE}-{is_new}"}}}
+    yield ask("PATCH", f"{SECRETS}/given", patch)
+""",
+    "logs the value in an Event": """
+    yield ask("POST", SECRETS, child(site, "login", stringData={"password": VALUE}))
+    about = {"kind": "Secret", "namespace": "default", "name": "login"}
+    event = {"metadata": {"name": "a"}, "involvedObject": about, "message": f"set to {VALUE}"}
+    yield ask("POST", f"{CORE}/events", event)
+""",
+}
+
+
+@pytest.mark.parametrize("act", ACTS)
+def test_an_operator_that(tmp_path, act):
+    given = tmp_path / "given.yaml"
+    given.write_text("{apiVersion: v1, kind: Secret, metadata: {name: given}}")
+    hunt = hunt_for(tmp_path, OPERATOR + ACTS[act], EXAMPLES, given)
+    outcome = after_creation(hunt, on_write(f"POST {MAPS}", "killed"))
+    assert not outcome.ended
+    trace = outcome.tank.trace(SAME_END)
+    assert len(trace.evidence) == 1 + ("wrong" in act)
+    text = dump_trace(trace)
+    assert [each for each in (VALUE, b64encode(VALUE.encode()).decode()) if each in text] == []
+    replayed = replay(load_trace(text, "it"))
+    assert (replayed.outcome, replayed.findings[0].evidence) == ("same", trace.evidence)
+
+
+def test_an_operator_is_issued_no_token(tmp_path):
+    source = """
+    def reconcile(site):
+        if "status" not in site:
+            path = "/api/v1/namespaces/default/serviceaccounts/default/token"
+            set_status(site, code=ask("POST", path, {"spec": {}})["code"])
+    """
+    tank = after_creation(hunt_for(tmp_path, source)).tank
+    assert tank.session.plane.objects("Website.example.com")[0].status["code"] == 501
+    assert list(tank.refused) == ["use the subresource token"]
