@@ -18,7 +18,7 @@ from wavetank.cli.options import (
     add_timeout_option,
     positive_int,
 )
-from wavetank.cli.terminal import is_quiet, print_line, print_result
+from wavetank.cli.terminal import is_quiet, print_line, print_result, print_stderr
 from wavetank.histories.jepsen import (
     History,
     describe_operation,
@@ -186,9 +186,12 @@ def _find_history_files(path: Path) -> Iterator[Path]:
         yield path
         return
     found = sorted(each for each in path.iterdir() if each.suffix in SUFFIXES)
-    if not found:
+    empty = [each for each in found if each.is_file() and not each.stat().st_size]
+    if len(empty) == len(found):
         raise BadInput(f"{path}: no histories found; expected files *{' or *'.join(SUFFIXES)}")
-    yield from found
+    for each in empty:
+        print_stderr(f"warning: {each}: skipped, because it is empty")
+    yield from (each for each in found if each not in empty)
 
 
 def _read_history(file: Path, *, watch_caches: bool) -> History:

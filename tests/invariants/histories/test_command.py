@@ -86,3 +86,12 @@ def test_a_json_array_with_a_nemesis_is_the_same_history(stale: Path, tmp_path: 
     array = tmp_path / "history.json"
     array.write_text(json.dumps([*map(json.loads, STALE.splitlines()), nemesis], indent=2))
     assert read_history(array) == read_history(stale)
+
+
+def test_an_empty_file_in_a_folder_is_skipped_with_a_warning(stale, capsys):
+    stale.with_name("empty.log").touch()
+    assert main(["linearizable", str(stale.parent)]) == 1
+    printed = capsys.readouterr()
+    assert "empty.log: skipped" in printed.err.replace("\n", "")
+    assert "stale.jsonl" in printed.out
+    assert main(["linearizable", str(stale.with_name("empty.log"))]) == 2
