@@ -215,6 +215,11 @@ class Dispatcher:
         self.targets = Targets(unreached, found.members, found.mask, found.due)
         return self.targets
 
+    @property
+    def sought(self) -> Callable[[int], tuple[InvariantGroup, ...]]:
+        """Like ``targets.due``, but for all coverage targets, whether reached or not."""
+        return self._targets_of(self.of_kind[Kind.SOMETIMES]).due
+
     def _index_targets(self, unreached: tuple[Invariant, ...]) -> Targets:
         members, mask = frozenset(unreached), 0
         sought = [inv for inv in self.of_kind[Kind.SOMETIMES] if inv in members]

@@ -70,7 +70,7 @@ class ComponentViews(dict[tuple[bool, ...], tuple[int, _Views]]):
     - ``place``: the index of the component.
     - ``views``: (index, projection) for each view of the component.
     - ``fields``: returns the fields that the views are known to read, or is None if they are few.
-    - ``fields_place``: a spare index, for those fields.
+    - ``fields_place``: a spare index, for those fields, or -1 if there is none.
 
     Indexing it with whether each of those fields is unchanged gives a mask of the views that are
     known to differ, and the other views that may differ. The mask covers only views in ``unread``,
@@ -84,13 +84,15 @@ class ComponentViews(dict[tuple[bool, ...], tuple[int, _Views]]):
         of: Projection,
         place: int,
         views: _Views,
-        fields_place: int,
+        fields_place: int = -1,
         unread: Container[int] = (),
     ) -> None:
         self._unread = unread
         self.of, self.place, self.views, self.fields_place = of, place, views, fields_place
         self._names = sorted({name for _, view in views for name in _fields_read(view)})
-        self.fields = attrgetter(*self._names) if len(self._names) > 2 else None
+        self.fields = (
+            attrgetter(*self._names) if len(self._names) > 2 and fields_place >= 0 else None
+        )
 
     def __missing__(self, is_same: tuple[bool, ...]) -> tuple[int, _Views]:
         same = set(compress(self._names, is_same))

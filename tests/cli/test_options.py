@@ -110,10 +110,10 @@ def test_serve_takes_a_list_of_faults_and_a_seed():
 @pytest.mark.parametrize(
     "arguments, message",
     [
-        ("hunt --tour --plain", "--tour cannot be combined with --plain"),
+        ("hunt --tour --samples 2", "--tour cannot be combined with --samples"),
         ("hunt --tour --max-user-operations 0", "with --max-user-operations"),
         ("hunt --tour members=5", "--tour cannot be combined with members=5"),
-        ("hunt --operator op.py --plain", "--operator cannot be combined with --plain"),
+        ("hunt --operator op.py --samples 2", "--operator cannot be combined with --samples"),
         ("hunt --operator op.py members=5", "with the setting members=5"),
         ("hunt --timeout 0", "--timeout: expected a duration above 0"),
         ("hunt --timeout nan", "--timeout: expected a duration above 0"),

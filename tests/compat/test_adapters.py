@@ -1,10 +1,17 @@
 """Functions and attributes of release c07ea808 whose successors take or return something else."""
 
 from importlib import import_module
+from operator import attrgetter
 
 import pytest
+from attrs import evolve
 
+from wavetank.extensions import invariants_for
 from wavetank.generation.draft import manifest, to_object
+from wavetank.hunts.request import HuntRequest
+from wavetank.invariants.dispatch import Dispatcher
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.step_diff import ComponentViews, StepDiff
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.pod_index import PodIndex
 from wavetank.manifests.read import read_manifests_text
@@ -73,3 +80,21 @@ def test_limit_range_defaults_and_quota_excess_are_still_attributes():
     index.creator.quotas.charge([pod(name) for name in "abc"])
     with pytest.deprecated_call():
         assert [each[1:] for each in index.excess["default"]] == [("pods", 2)]
+
+
+def test_a_branch_needs_no_spare_index():
+    views = ((1, attrgetter("metadata")), (2, attrgetter("spec")), (3, attrgetter("status")))
+    branch = ComponentViews(lambda state: state, 0, views)
+    first = StepDiff([branch], None, [None] * 4, NODE)
+    assert first.now == [NODE, NODE.metadata, NODE.spec, NODE.status]
+    renamed = evolve(NODE, metadata=evolve(NODE.metadata, name="n2"))
+    assert StepDiff([branch], NODE, first.now, renamed).changed == 0b0011
+
+
+def test_the_dispatcher_lists_all_coverage_targets():
+    request = HuntRequest.of(world="raft")
+    targets = {each for each in invariants_for(request.layer) if each.kind is Kind.SOMETIMES}
+    parts = {part.name: part.of for part in request.layer.components}
+    sought = Dispatcher(parts, tuple(targets)).sought
+    assert {each for group in sought(-1) for each in (*group.whole, *group.each)} == targets
+    assert targets and sought(0) == ()

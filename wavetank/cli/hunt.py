@@ -229,6 +229,9 @@ def _add_search_options(group: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
+    if options.plain and (options.tour or options.operator is not None):  # 0.1.0 accepted this
+        warn(f"--plain has no effect with {'--tour' if options.tour else '--operator'}")
+        options.plain = False
     is_process = has_command(options)
     if is_process and options.operator:  # argparse took the first path for the option's value
         options.words.insert(0, options.operator)
