@@ -24,7 +24,8 @@ from wavetank.worlds import layer_named
 MAX_TIMELINE_LINES = 24
 """Maximum number of timeline lines printed. Those near faults and user operations are kept."""
 
-MAX_LISTED_REFUSALS = 4
+MAX_CYCLE_LINES = 6
+"""Length of the longest retry loop that is printed only once."""
 
 
 def import_runner() -> Any:
@@ -103,11 +104,14 @@ def _exit_code(result: Any) -> int:
         return 1
     if result.interrupted:
         return 130
-    return 3 if result.differs or result.undecided else 0
+    return 3 if result.differs or result.undecided or result.is_idle else 0
 
 
 def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
+    from wavetank.operators.request_text import format_names
+
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
+        _print_output(found.outcome.output)
         print_timeline(found.outcome.tank.story)
         print_violation(found.trace.invariant, found.trace.evidence)
         if path is not None:
@@ -116,12 +120,11 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
             print_line(f"  replay it: {command}")
             print_line(f"  retest after a fix: {command} --operator {operator}")
     if result.refused:
-        more = len(result.refused) - MAX_LISTED_REFUSALS
         warn(
             "the operator can reach only the simulated API server; blocked its attempts to "
-            + ", ".join(result.refused[:MAX_LISTED_REFUSALS])
-            + (f", and {more} more" if more > 0 else "")
+            + format_names(result.refused)
         )
+    print_untested(result)
     if result.undecided:
         print_line(
             f"the final state of {format_count(result.undecided, 'run')} was not judged: the "
@@ -141,10 +144,35 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
     )
 
 
+def print_untested(result: Any) -> None:
+    """If nothing was found, print the signs that the manifests do not exercise the operator."""
+    from wavetank.operators.request_text import format_names
+
+    if result.found:
+        return
+    if result.never_found:
+        print_line(
+            f"the operator did not find {format_names(result.never_found)}; code that needs "
+            f"{'it' if len(result.never_found) == 1 else 'them'} may be untested"
+        )
+    if result.is_idle:
+        print_line(
+            "the operator wrote nothing but kopf's own state and finalizer, so there was nothing "
+            "to compare; add the objects that it acts on to the manifests"
+        )
+
+
+def _print_output(lines: Sequence[str]) -> None:
+    if lines and is_verbose():
+        print_line("the operator printed:")
+        for line in lines:
+            print_line(f"    {line}")
+
+
 def print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
     """Print the timeline of events, in simulated seconds."""
     if not is_verbose():
-        timeline = _without_bookkeeping(timeline)
+        timeline = _without_retries(_without_bookkeeping(timeline))
     lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
     shown = set(range(len(lines)))
     if len(lines) > MAX_TIMELINE_LINES and not is_verbose():
@@ -173,6 +201,26 @@ def _without_bookkeeping(timeline: Sequence[tuple[float, str]]) -> list[tuple[fl
     ]
 
 
+def _without_retries(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
+    """Replace the repetitions of a retry loop by their count."""
+    texts, kept, start = [text for _, text in timeline], [], 0
+    while start < len(texts):
+        for length in range(1, MAX_CYCLE_LINES + 1):
+            cycle, end = texts[start : start + length], start + length
+            while texts[end : end + length] == cycle:
+                end += length
+            if (repeats := (end - start) // length - 1) >= 2:
+                what = "line repeats" if length == 1 else f"{length} lines repeat"
+                kept += timeline[start : start + length]
+                kept.append((timeline[end - 1][0], f"(the last {what} {repeats} more times)"))
+                start = end
+                break
+        else:
+            kept.append(timeline[start])
+            start += 1
+    return kept
+
+
 def print_violation(name: str, evidence: Sequence[str]) -> None:
     invariant = invariant_named(layer_named("served"), name)
     print_line(f"{name} is violated: {invariant.doc}", style="bold red")
@@ -197,6 +245,8 @@ def result_to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
         "differs": result.differs,
         "undecided": result.undecided,
         "blocked": list(result.refused),
+        "idle": result.is_idle,
+        "not_found": list(result.never_found),
         "counterexample": found[0] if found else None,
         "counterexamples": found,
         "saved": [str(path) for path in kept.saved],
@@ -210,6 +260,7 @@ def replay_operator(trace: Trace, path: Path, operator: str) -> int:
     from wavetank.operators.program import OperatorProgram
 
     rerun = runner.replay_with_operator(OperatorProgram(operator), trace, plan_of(trace, str(path)))
+    _print_output(rerun.outcome.output)
     print_timeline(rerun.outcome.tank.story)
     if rerun.differs:
         print_line(f"the operator's requests differ from the trace: {rerun.differs}", style="bold")

@@ -12,6 +12,7 @@ from wavetank.cli.operator import (
     excluded_faults,
     import_runner,
     print_timeline,
+    print_untested,
     print_violation,
     result_to_json,
     selected_invariants,
@@ -106,7 +107,7 @@ def hunt_process(options: argparse.Namespace) -> int:
         hunt.on_run = lambda phase: show(f"{label}: {phase}, {format_count(hunt.runs, 'run')}")
         result = hunt.go(budget, options.seed, options.findings or 1)
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
-    is_open = result.undecided or hunt.unrepeated
+    is_open = result.undecided or hunt.unrepeated or result.is_idle
     code = 1 if result.found else 130 if result.interrupted else 3 if is_open else 0
     if options.format == "json":
         data = result_to_json(result, kept)
@@ -144,6 +145,7 @@ def _print_details(
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {replay}")
             print_line(f"  retest after a fix: {replay} --operator -- {shlex.join(command)}")
+    print_untested(result)
     for each in dict.fromkeys(hunt.unrepeated):
         print_line(f"seen in one run, but in none of its repetitions: {each}")
     if result.undecided:

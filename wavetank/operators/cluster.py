@@ -19,6 +19,7 @@ from wavetank.invariants.served.operators import (
     record_creation,
     summarize_operator_objects,
 )
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.rows import Kind
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
@@ -32,7 +33,9 @@ from wavetank.model.same import Same
 from wavetank.operators.request_text import (
     changed_fields,
     describe_changes,
+    describe_missing,
     describe_write,
+    is_bookkeeping,
     is_kopf_state,
 )
 from wavetank.operators.user_operations import MERGE_PATCH, UserOperation
@@ -83,6 +86,7 @@ class OperatorCluster:
     - ``made``: the objects that the operator has created.
     - ``changed``: the names of other objects that it has updated.
     - ``writes``: the times of its effective writes, except periodic status updates.
+    - ``last_effect``: the time of its last write that was more than kopf's bookkeeping, or None.
     - ``errors``: the exceptions that it logged.
     - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
       attempt.
@@ -102,12 +106,15 @@ class OperatorCluster:
         self.made: CreatedByUid = FrozenMap()
         self.changed: set[str] = set()
         self.writes: list[float] = []
+        self.last_effect: float | None = None
         self.errors: list[str] = []
         self.refused: dict[str, float] = {}
         self.is_cut_short = False
         self.state_before_rest: Entries = []
         self.selected: Collection[str] | None = None
         self._ended: float | None = None
+        self._not_found: dict[str, float] = {}
+        self._existed: set[str] = set()
         self._updated: dict[str, float] = {}
         self._known: tuple[Any, dict[str, Kind]] | None = None
         self._odd: InjectedFault | None = None
@@ -143,7 +150,11 @@ class OperatorCluster:
                 500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
             )
         self._note(request, answer, fault, self._record_writes())
-        if isinstance(answer, ServerResponse) and answer.code == 501:  # exec, logs, port forwarding
+        code = answer.code if isinstance(answer, ServerResponse) else 200
+        is_needed = code == 404 and is_resource_path and request.method != "DELETE"
+        if is_needed and (name := describe_missing(request, self._rows())):
+            self._not_found[name] = self.clock()
+        if code == 501:  # exec, logs, port forwarding
             self.note_refusal(f"use the subresource {path.rpartition('/')[2]}")
         if fault is not None and fault.what == "elsewhere":
             self._server = lagging_server(fault.seconds)
@@ -164,9 +175,15 @@ class OperatorCluster:
             self.made = record_creation(self.made, event)
             if event.kind in IGNORED_KINDS:
                 continue
-            is_heartbeat = False
-            if event.verb == "updated":
+            is_heartbeat, is_effect = False, True
+            self._existed.add(object_name(event.obj))
+            if event.verb == "deleted" and is_deleting(event.before):
+                is_effect = False
+                if event.before.metadata.finalizers:
+                    description = "the last finalizer is removed"
+            elif event.verb == "updated":
                 changes = changed_fields(event.before, event.obj)
+                is_effect = not is_bookkeeping(changes)
                 description = describe_changes(event.kind, changes)
                 is_status = all(
                     p.startswith("status.") and not is_kopf_state(p) for p, *_ in changes
@@ -176,6 +193,8 @@ class OperatorCluster:
                     is_heartbeat = now - last >= MIN_HEARTBEAT_INTERVAL_S
                 elif event.uid not in self.made and not event.obj.metadata.generate_name:
                     self.changed.add(object_name(event.obj))
+            if is_effect:
+                self.last_effect = now
             if not is_heartbeat:
                 self.writes.append(now)
         return description
@@ -223,6 +242,8 @@ class OperatorCluster:
 
     def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
         """Send a user's request. Return whether it conflicts, so that the user must try again."""
+        if operation.method == "DELETE":
+            self._existed |= self._stored_names()
         kind = MERGE_PATCH if operation.method == "PATCH" else "application/json"
         answer = self.session.call(
             Call(USER, operation.method, operation.path, content_type=kind, body=operation.body)
@@ -264,6 +285,22 @@ class OperatorCluster:
     def is_blocked(self) -> bool:
         """Whether the operator was still trying to reach something else when the run ended."""
         return any(map(self._is_recent, self.refused.values()))
+
+    def _stored_names(self) -> set[str]:
+        return {object_name(kv.value) for kv in self.session.plane.store.keys.values()}
+
+    @property
+    def never_found(self) -> tuple[str, ...]:
+        """The objects for which the operator got HTTP 404, and that did not exist at any time."""
+        existed = self._existed | self._stored_names()
+        return tuple(name for name in self._not_found if name not in existed)
+
+    @property
+    def awaited(self) -> tuple[str, ...]:
+        """Those of ``never_found`` that the operator was retrying, to no effect, at the end."""
+        if self.last_effect is not None and self._is_recent(self.last_effect):
+            return ()
+        return tuple(name for name in self.never_found if self._is_recent(self._not_found[name]))
 
     def final_state(self, also: Collection[str] | None = None) -> Entries:
         """Return the custom resources, the operator's objects, and those named in ``also``.

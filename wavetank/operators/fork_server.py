@@ -28,6 +28,9 @@ from wavetank.support.errors import BadInput
 UNRESPONSIVE_AFTER_S = 300
 """Real seconds after which an operator that neither finishes computing nor waits is given up."""
 
+MAX_OUTPUT_BYTES = 64 * 1024
+"""How much of the end of the operator's output is kept for each run."""
+
 _BOOTSTRAP = (
     "import sys; sys.path.insert(0, sys.argv[1]); "
     "from wavetank.operators.sandbox.main import serve; del sys.path[0]; "
@@ -63,9 +66,11 @@ class ForkServer:
         }
         (their_reading, writing), (reading, their_writing) = os.pipe(), os.pipe()
         theirs = their_reading, their_writing
+        self._output = os.open(folder / "output", os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600)
         process = subprocess.Popen(
             [
                 sys.executable,
+                "-P",  # the working directory may contain an operator.py
                 "-c",
                 _BOOTSTRAP,
                 str(Path(wavetank.__file__).parents[1]),
@@ -78,14 +83,17 @@ class ForkServer:
                 "PYTHONUNBUFFERED": "1",
             },
             stdin=subprocess.DEVNULL,
-            stdout=2,  # standard output is for the report
+            stdout=self._output,
+            stderr=self._output,
             pass_fds=theirs,
             start_new_session=True,
         )
         for each in theirs:
             os.close(each)
         self.channel = Channel(reading, writing)
-        self.close = weakref.finalize(self, _stop, os.getpid(), process, self.channel, folder)
+        self.close = weakref.finalize(
+            self, _stop, os.getpid(), process, (reading, writing, self._output), folder
+        )
         self.channel.send(program.name, path and str(path.resolve()), BEGINS, str(namespace))
 
     def fork(self, now: float, seed: str) -> None:
@@ -103,15 +111,27 @@ class ForkServer:
         try:
             return self.channel.receive()
         except EOFError:
-            raise BadInput(f"{self._name}: the operator's fork server ended unexpectedly") from None
+            last = "".join(f": {each}" for each in self.take_output()[-1:])
+            raise BadInput(
+                f"{self._name}: the operator's fork server ended unexpectedly{last}"
+            ) from None
+
+    def take_output(self) -> tuple[str, ...]:
+        """Return the last lines that the operator has printed since the previous call."""
+        start = max(0, os.fstat(self._output).st_size - MAX_OUTPUT_BYTES)
+        text = os.pread(self._output, MAX_OUTPUT_BYTES, start).decode(errors="replace")
+        os.ftruncate(self._output, 0)
+        return tuple(text.splitlines())
 
 
-def _stop(owner: int, process: subprocess.Popen[bytes], channel: Channel, folder: Path) -> None:
+def _stop(
+    owner: int, process: subprocess.Popen[bytes], descriptors: tuple[int, ...], folder: Path
+) -> None:
     if os.getpid() != owner:
         return
     with suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
     process.wait()
-    os.close(channel.reading)
-    os.close(channel.writing)
+    for each in descriptors:
+        os.close(each)
     rmtree(folder, ignore_errors=True)

@@ -22,6 +22,7 @@ from wavetank.operators.interface import OperatorRun, OperatorRunner
 from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan, attach_plan
 from wavetank.operators.program import OperatorProgram
+from wavetank.operators.request_text import format_names
 from wavetank.operators.runner import PythonRunner
 from wavetank.operators.shrinking import shrink_candidates, symptoms_of
 from wavetank.operators.user_operations import GeneratedUser, Scenario, User, UserOperation
@@ -74,6 +75,9 @@ class OperatorHuntResult:
     - ``interrupted``: whether Ctrl-C stopped the hunt.
     - ``undecided``: the number of runs whose final state could not be judged.
     - ``refused``: what the operator was kept from doing, such as ``connect to db:5432``.
+    - ``is_idle``: whether the operator wrote nothing but kopf's bookkeeping in all runs, so that
+      there was nothing to compare.
+    - ``never_found``: the objects that the operator requested in vain in the first fault-free run.
     """
 
     found: OperatorCounterexample | None
@@ -85,6 +89,8 @@ class OperatorHuntResult:
     further: tuple[OperatorCounterexample, ...] = ()
     undecided: int = 0
     refused: tuple[str, ...] = ()
+    is_idle: bool = False
+    never_found: tuple[str, ...] = ()
 
     @property
     def counterexamples(self) -> tuple[OperatorCounterexample, ...]:
@@ -190,6 +196,8 @@ class OperatorHunt:
         self.oracle = Oracle(lambda plan, each: self.run(plan, plan.oddities, each), self.config)
         self.runs = self.steps = self.undecided = 0
         self.refused: dict[str, None] = {}
+        self._has_effects = False
+        self._never_found: tuple[str, ...] = ()
         self._unusable: set[UserOperation] = set()
 
     def run(
@@ -199,6 +207,9 @@ class OperatorHunt:
         fate = FaultSchedule(plan.seed, given, without=self.without)
         outcome = self.runner.run(config or self.config, plan.errands, fate)
         outcome.tank.selected = self.invariants
+        self._has_effects |= outcome.tank.last_effect is not None
+        if not self.runs:
+            self._never_found = outcome.tank.never_found
         self.runs += 1
         self.steps += len(outcome.tank.session.run.actions)
         self.refused |= dict.fromkeys(outcome.tank.refused)
@@ -219,11 +230,13 @@ class OperatorHunt:
         return outcome
 
     def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
-        """Raise ``BadInput`` if the operator exits or writes nothing in a fault-free run."""
+        """Raise ``BadInput`` if the operator exits, writes nothing or lacks an object."""
         name, warning = self.runner.name, "; ".join(outcome.said[-1:])
         blocked = "".join(
             f"; it tried to {each}, which is blocked" for each in islice(self.refused, 2)
         )
+        if outcome.tank.never_found:
+            blocked += f"; it did not find {format_names(outcome.tank.never_found)}"
         if outcome.ended:
             raise BadInput(
                 f"{name}: the operator exited in a run without faults: {outcome.ended[0]}{blocked}"
@@ -233,6 +246,13 @@ class OperatorHunt:
             raise BadInput(
                 f"{name}: the operator made no API writes in response to any user "
                 f"operation{because}{blocked}"
+            )
+        awaited = outcome.tank.awaited
+        if awaited and outcome.tank.recent_writes and self.invariants is None:
+            raise BadInput(
+                f"{name}: in a run without faults, the operator keeps retrying because it does not "
+                f"find {format_names(awaited)}; add what it needs to the manifests, or pass "
+                "--invariant the_operator_comes_to_rest to report the retries as a violation"
             )
 
     def go(
@@ -276,6 +296,8 @@ class OperatorHunt:
             tuple(found[1:]),
             self.undecided,
             tuple(self.refused),
+            not self._has_effects and not interrupted,
+            self._never_found,
         )
 
     def _heals(self, plan: OperatorPlan, name: str, symptoms: set[str]) -> bool:

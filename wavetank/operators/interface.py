@@ -28,6 +28,7 @@ class OperatorRun:
     - ``log``: every request and watch delivery.
     - ``said``: the warnings that the operator logged.
     - ``ended``: one reason for each time the operator exited on its own.
+    - ``output``: the last lines that a Python operator printed.
     """
 
     tank: OperatorCluster = field(repr=False)
@@ -36,6 +37,7 @@ class OperatorRun:
     log: tuple[str, ...] = field(repr=False)
     said: tuple[str, ...] = field(repr=False)
     ended: tuple[str, ...]
+    output: tuple[str, ...] = field(default=(), repr=False)
 
     @property
     def digest(self) -> str:

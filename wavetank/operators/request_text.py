@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from wavetank.model.api.json_text import json_object, json_text
@@ -20,6 +20,7 @@ VERBS: Mapping[str, str] = {
 MAX_CHANGES = 4
 """Maximum number of changed fields that are listed for one write."""
 MAX_VALUE_LENGTH = 60
+MAX_NAMES = 4
 
 KOPF_STATE = "kopf's handler state"
 """The description of a write that changes nothing else."""
@@ -33,11 +34,7 @@ def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]
     ``rows`` maps plural resource names to kinds.
     """
     verb = VERBS.get(request.method)
-    parts = request.target.partition("?")[0].strip("/").split("/")
-    parts = parts[2:] if parts[0] == "api" else parts[3:]
-    namespace = ""
-    if parts[:1] == ["namespaces"] and len(parts) > 2 and parts[2] in rows:
-        namespace, parts = f"{parts[1]}/", parts[2:]
+    _, namespace, parts = _split_path(request)
     if verb is None or not parts or parts[0] not in rows:
         return None
     row = rows[parts[0]]
@@ -45,6 +42,34 @@ def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]
     subresource = f"the {parts[2]} of " if len(parts) > 2 else ""
     failure = "" if code < 400 else f" and gets HTTP {code}"
     return f"{verb} {subresource}{row.kind} {namespace}{name}".rstrip() + failure
+
+
+def describe_missing(request: IncomingRequest, rows: Mapping[str, Kind]) -> str | None:
+    """Name what a request that got HTTP 404 needs: an object, its Namespace, or a definition."""
+    group, namespace, parts = _split_path(request)
+    if not parts:
+        return None
+    row = rows.get(parts[0])
+    if group and (row is None or not row.api_version.startswith(f"{group}/")):
+        return f"CustomResourceDefinition {parts[0]}.{group}"
+    if row is not None and len(parts) > 1:
+        return f"{row.kind} {namespace}{parts[1]}"
+    return f"Namespace {namespace[:-1]}" if row is not None and namespace else None
+
+
+def format_names(names: Sequence[str]) -> str:
+    """List the first few names, and count the others."""
+    more = len(names) - MAX_NAMES
+    return ", ".join(names[:MAX_NAMES]) + (f", and {more} more" if more > 0 else "")
+
+
+def _split_path(request: IncomingRequest) -> tuple[str, str, list[str]]:
+    """Return the API group, ``NAMESPACE/`` or "", and the parts from the resource name on."""
+    parts = request.target.partition("?")[0].strip("/").split("/")
+    group, parts = ("", parts[2:]) if parts[0] == "api" else ("".join(parts[1:2]), parts[3:])
+    if parts[:1] == ["namespaces"] and len(parts) > 2 and parts[2] not in ("status", "finalize"):
+        return group, f"{parts[1]}/", parts[2:]
+    return group, "", parts
 
 
 def _name_from_body(request: IncomingRequest) -> str:
@@ -81,6 +106,18 @@ def is_kopf_state(path: str) -> bool:
     is_annotation = path.startswith("metadata.annotations.")
     return path.startswith(("status.kopf.", "status.diffBase")) or (
         is_annotation and "kopf" in path
+    )
+
+
+def is_bookkeeping(changes: list[tuple[str, Any, Any]]) -> bool:
+    """Return whether an update changes only kopf's handler state and kopf's finalizer."""
+    return all(
+        is_kopf_state(path)
+        or (
+            path == "metadata.finalizers"
+            and all("kopf" in f for f in {*(old or ())} ^ {*(new or ())})
+        )
+        for path, old, new in changes
     )
 
 

@@ -86,6 +86,7 @@ def run_operator(
         tuple(tank.log),
         tuple(supervisor.warnings),
         tuple(supervisor.exit_reasons),
+        server.take_output(),
     )
 
 

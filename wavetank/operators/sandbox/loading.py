@@ -31,6 +31,7 @@ def load_operator(name: str, path: str | None) -> Callable[[], object]:
     ``if __name__ == "__main__"`` block, ``def main()``.
     """
     sys.argv = [name]
+    sys.path.insert(0, str(Path.cwd()))
     if path is None:
         own_packages.add(name.partition(".")[0])
     try:
