@@ -107,6 +107,14 @@ def test_files_in_the_working_directory_do_not_replace_standard_modules(tmp_path
     assert run_hunt("my_operator", "--steps", "1") == 0
 
 
+def test_a_package_with_the_name_of_a_standard_module_is_explained(tmp_path, capsys):
+    (package := tmp_path / "operator").mkdir()
+    (package / "__init__.py").touch()
+    (package / "main.py").write_text("from . import handlers")
+    assert run_hunt(package / "main.py") == 2
+    assert "cannot import the folder 'operator' as a package" in capsys.readouterr().err
+
+
 def test_a_retry_loop_is_printed_once(capsys):
     print_timeline(list(enumerate(["start", *["try", "fail"] * 5, "end", "end"])))
     lines = [line.partition(" s  ")[2] for line in capsys.readouterr().out.splitlines()]

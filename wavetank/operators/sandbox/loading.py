@@ -71,7 +71,15 @@ def _import_file(path: Path) -> ModuleType:
     spec = importlib.util.spec_from_file_location(name, path)
     assert spec is not None and spec.loader is not None
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
+    try:
+        spec.loader.exec_module(module)
+    except ImportError as error:
+        if len(parts) > 1 and "relative import" in str(error):
+            error.msg += (
+                f"; Python cannot import the folder {parts[0]!r} as a package, because that name "
+                "is taken or invalid: rename it"
+            )
+        raise
     return module
 
 
