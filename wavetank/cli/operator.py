@@ -203,7 +203,8 @@ def _without_bookkeeping(timeline: Sequence[tuple[float, str]]) -> list[tuple[fl
 
 def _without_retries(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
     """Replace the repetitions of a retry loop by their count."""
-    texts, kept, start = [text for _, text in timeline], [], 0
+    texts, start = [text for _, text in timeline], 0
+    kept: list[tuple[float, str]] = []
     while start < len(texts):
         for length in range(1, MAX_CYCLE_LINES + 1):
             cycle, end = texts[start : start + length], start + length
