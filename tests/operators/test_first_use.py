@@ -61,14 +61,15 @@ def reconcile(site):
     assert after_creation(hunt_for(tmp_path, source)).tank.broken == (RESTS,)
 
 
-def test_a_pass_names_what_never_existed(tmp_path, capsys):
+def test_a_pass_names_what_never_existed(tmp_path, capsys, monkeypatch):
     source = """
     def reconcile(site):
         ask("GET", f"{SECRETS}/optional")
         if ask("GET", f"{MAPS}/own")["code"] == 404:
             ask("POST", MAPS, child(site, "own"))
     """
-    assert run_hunt(operator_file(tmp_path, source), "--steps", "1") == 0
+    monkeypatch.chdir(tmp_path)
+    assert run_hunt(operator_file(tmp_path, source).stem, "--steps", "1") == 0
     assert "did not find Secret default/optional; code" in capsys.readouterr().out
 
 
@@ -85,8 +86,7 @@ def reconcile(site):
     assert any(line.endswith("the last finalizer is removed") for line in story_of(outcome))
 
 
-@pytest.mark.parametrize(("options", "count"), [((), 0), (("--verbose",), 1)])
-def test_output_is_shown_only_for_the_counterexample(tmp_path, capfd, options, count):
+def test_output_is_shown_only_for_the_counterexample(tmp_path, capfd):
     source = """
     print("starting up")
 
@@ -95,19 +95,14 @@ def test_output_is_shown_only_for_the_counterexample(tmp_path, capfd, options, c
     """
     given = tmp_path / "given.yaml"
     given.write_text("{apiVersion: v1, kind: Secret, metadata: {name: given}}")
-    assert run_hunt(operator_file(tmp_path, source), str(given), *options) == 1
-    assert "".join(capfd.readouterr()).count("starting up") == count
+    for options, count in (((), 0), (("--verbose",), 1)):
+        assert run_hunt(operator_file(tmp_path, source), str(given), *options) == 1
+        assert "".join(capfd.readouterr()).count("starting up") == count
 
 
-def test_files_in_the_working_directory_do_not_replace_standard_modules(tmp_path, monkeypatch):
-    for name in ("operator", "selectors", "pickle"):
-        (tmp_path / f"{name}.py").write_text("raise SystemExit(9)")
-    operator_file(tmp_path, "def reconcile(site):\n    set_status(site, done=True)")
+def test_a_package_with_the_name_of_a_standard_module_is_explained(tmp_path, capsys, monkeypatch):
+    (tmp_path / "selectors.py").write_text("raise SystemExit(9)")  # must not be imported
     monkeypatch.chdir(tmp_path)
-    assert run_hunt("my_operator", "--steps", "1") == 0
-
-
-def test_a_package_with_the_name_of_a_standard_module_is_explained(tmp_path, capsys):
     (package := tmp_path / "operator").mkdir()
     (package / "__init__.py").touch()
     (package / "main.py").write_text("from . import handlers")

@@ -27,21 +27,15 @@ def act(site, is_new):
 """
 
 ACTS = {
-    "annotates its Secret": """
-    secret = child(site, "login", stringData={"password": VALUE})
-    secret["metadata"]["annotations"] = {"previous": VALUE}
-    yield ask("POST", SECRETS, secret)
-""",
-    "fills in a user's Secret": """
-    patch = {"metadata": {"annotations": {"previous": VALUE}}, "stringData": {"password": VALUE}}
-    yield ask("PATCH", f"{SECRETS}/given", patch)
-""",
     "gets an annotation wrong": """
-    patch = {"metadata": {"annotations": {"previous": f"{VALUE}-{is_new}"}}}
+    notes = {"previous": VALUE, "next": f"{VALUE}-{is_new}"}
+    patch = {"metadata": {"annotations": notes}, "stringData": {"password": VALUE}}
     yield ask("PATCH", f"{SECRETS}/given", patch)
 """,
     "logs the value in an Event": """
-    yield ask("POST", SECRETS, child(site, "login", stringData={"password": VALUE}))
+    secret = child(site, "login", stringData={"password": VALUE})
+    secret["metadata"]["annotations"] = {"previous": VALUE}
+    yield ask("POST", SECRETS, secret)
     about = {"kind": "Secret", "namespace": "default", "name": "login"}
     event = {"metadata": {"name": "a"}, "involvedObject": about, "message": f"set to {VALUE}"}
     yield ask("POST", f"{CORE}/events", event)
