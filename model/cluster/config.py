@@ -208,18 +208,19 @@ class KubeConfig:
     static_pods: tuple[Pod, ...] = ()
     running: tuple[KubeObject, ...] | None = None
     taints: tuple[Taint, ...] = (MAINTENANCE,)
-    user_operations: tuple[str, ...] | None = None
-    timely_heartbeats: bool = False
-    patches: tuple[ObjectPatch, ...] = ()
-    deletions: tuple[ObjectDeletion, ...] = ()
+    # New fields are keyword-only, so that the fields of subclasses keep their positions.
+    user_operations: tuple[str, ...] | None = field(default=None, kw_only=True)
+    timely_heartbeats: bool = field(default=False, kw_only=True)
+    patches: tuple[ObjectPatch, ...] = field(default=(), kw_only=True)
+    deletions: tuple[ObjectDeletion, ...] = field(default=(), kw_only=True)
     apply_with: str = field(
-        default="update", validator=one_of("update", "merge", "strategic", "apply")
+        default="update", validator=one_of("update", "merge", "strategic", "apply"), kw_only=True
     )
-    extra_controllers: tuple[str, ...] = ()
-    quorums: FrozenMap[str, int] = FrozenMap()
-    counts_devices: bool = False
-    disabled_controllers: tuple[str, ...] = ()
-    complete: bool = False
-    feature_gates: FrozenMap[str, bool] = FrozenMap()
-    disabled_admission_plugins: tuple[str, ...] = ()
-    root_ca: str = ""
+    extra_controllers: tuple[str, ...] = field(default=(), kw_only=True)
+    quorums: FrozenMap[str, int] = field(default=FrozenMap(), kw_only=True)
+    counts_devices: bool = field(default=False, kw_only=True)
+    disabled_controllers: tuple[str, ...] = field(default=(), kw_only=True)
+    complete: bool = field(default=False, kw_only=True)
+    feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
+    disabled_admission_plugins: tuple[str, ...] = field(default=(), kw_only=True)
+    root_ca: str = field(default="", kw_only=True)

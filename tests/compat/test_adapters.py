@@ -4,8 +4,9 @@ from importlib import import_module
 from operator import attrgetter
 
 import pytest
-from attrs import evolve
+from attrs import evolve, fields
 
+from wavetank.cli import COMMANDS
 from wavetank.extensions import invariants_for
 from wavetank.generation.draft import manifest, to_object
 from wavetank.hunts.request import HuntRequest
@@ -15,8 +16,9 @@ from wavetank.invariants.step_diff import ComponentViews, StepDiff
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.pod_index import PodIndex
 from wavetank.manifests.read import read_manifests_text
-from wavetank.model.cluster.config import example_node
+from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.worlds.network import NetworkConfig
 
 NODE = example_node("n1", "zone-a")
 
@@ -98,3 +100,22 @@ def test_the_dispatcher_lists_all_coverage_targets():
     sought = Dispatcher(parts, tuple(targets)).sought
     assert {each for group in sought(-1) for each in (*group.whole, *group.each)} == targets
     assert targets and sought(0) == ()
+
+
+def test_quota_excess_is_still_an_argument():
+    admission = Admission(read_manifests_text([("policies.yaml", POLICIES)]))
+    excess = {"shop": [(None, "pods", 1)]}
+    required = SchedulerConfig(), {}, {}, admission
+    for index in PodIndex(*required, excess=excess), PodIndex(*required, *[{}] * 13, excess):
+        with pytest.deprecated_call():
+            assert index.excess == {"default": [], **excess}
+
+
+def test_the_fields_of_a_configuration_subclass_keep_their_positions():
+    released = [each.default for each in fields(KubeConfig)[:29] if each.name != "warm_up"]
+    assert NetworkConfig(*released, 7) == NetworkConfig(warm_up=7)
+
+
+def test_a_command_unpacks_into_its_module_and_help():
+    module, text = COMMANDS["models"]
+    assert (module, text) == ("lists", COMMANDS["models"].help)

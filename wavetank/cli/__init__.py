@@ -58,39 +58,40 @@ EXIT_INTERNAL_ERROR = 70
 
 
 class Command(NamedTuple):
-    """A subcommand: the ``module`` that registers it, its ``help`` line and its ``group``."""
+    """A subcommand: the ``module`` that registers it, and its ``help`` line."""
 
     module: str
     help: str
-    group: str = "other"
 
-
-_MANIFESTS = "test your manifests"
-_SEARCH = "search for bugs"
-_TRACES = "inspect a counterexample"
-_REAL = "work with real components"
-_LISTS = "list what is available"
 
 COMMANDS = {
-    "check": Command("check", "Simulate rollouts, drains and failures on manifests", _MANIFESTS),
-    "feasible": Command("feasible", "Decide whether all pods can be scheduled", _MANIFESTS),
-    "whatif": Command("whatif", "Predict a drain, an upgrade or a zone failure", _MANIFESTS),
-    "hunt": Command("hunt", "Run random simulations until an invariant is violated", _SEARCH),
-    "explore": Command("explore", "Model-check a small configuration exhaustively", _SEARCH),
-    "prove": Command("prove", "Prove the core invariants for systems of any size", _SEARCH),
-    "bench": Command("bench", "Measure how well injected bugs and mutants are detected", _SEARCH),
-    "replay": Command("replay", "Replay saved traces step by step", _TRACES),
-    "show": Command("show", "Write a trace as a self-contained HTML page", _TRACES),
-    "shrink": Command("shrink", "Minimize a saved trace", _TRACES),
-    "serve": Command("serve", "Serve a simulated cluster to kubectl and operators", _REAL),
-    "live": Command("live", "Test a real etcd cluster under faults", _REAL),
-    "linearizable": Command("linearizable", "Check client histories for linearizability", _REAL),
-    "conform": Command("conform", "Compare the model with real Kubernetes and etcd", _REAL),
-    "models": Command("lists", "List the models, faults and user operations", _LISTS),
-    "invariants": Command("lists", "List the invariants, or show one", _LISTS),
-    "defects": Command("lists", "List the bugs that can be injected, or show one", _LISTS),
+    "check": Command("check", "Simulate rollouts, drains and failures on manifests"),
+    "feasible": Command("feasible", "Decide whether all pods can be scheduled"),
+    "whatif": Command("whatif", "Predict a drain, an upgrade or a zone failure"),
+    "hunt": Command("hunt", "Run random simulations until an invariant is violated"),
+    "explore": Command("explore", "Model-check a small configuration exhaustively"),
+    "prove": Command("prove", "Prove the core invariants for systems of any size"),
+    "bench": Command("bench", "Measure how well injected bugs and mutants are detected"),
+    "replay": Command("replay", "Replay saved traces step by step"),
+    "show": Command("show", "Write a trace as a self-contained HTML page"),
+    "shrink": Command("shrink", "Minimize a saved trace"),
+    "serve": Command("serve", "Serve a simulated cluster to kubectl and operators"),
+    "live": Command("live", "Test a real etcd cluster under faults"),
+    "linearizable": Command("linearizable", "Check client histories for linearizability"),
+    "conform": Command("conform", "Compare the model with real Kubernetes and etcd"),
+    "models": Command("lists", "List the models, faults and user operations"),
+    "invariants": Command("lists", "List the invariants, or show one"),
+    "defects": Command("lists", "List the bugs that can be injected, or show one"),
     "help": Command("assistance", "Show the help of a command"),
     "completion": Command("assistance", "Print a shell completion script"),
+}
+
+_GROUPS = {
+    "test your manifests": ("check", "feasible", "whatif"),
+    "search for bugs": ("hunt", "explore", "prove", "bench"),
+    "inspect a counterexample": ("replay", "show", "shrink"),
+    "work with real components": ("serve", "live", "linearizable", "conform"),
+    "list what is available": ("models", "invariants", "defects"),
 }
 
 COMMAND_ALIASES = {"worlds": "models"}
@@ -144,12 +145,18 @@ def _build_base_parser() -> tuple[argparse.ArgumentParser, Any]:
     )
 
 
+def group_of(command: str) -> str:
+    """Return the heading under which ``--help`` lists a command."""
+    return next((group for group, names in _GROUPS.items() if command in names), "other")
+
+
 def _format_command_groups() -> list[str]:
     """Return one paragraph of ``--help`` for each group of commands."""
     groups: dict[str, str] = {}
     for name, command in COMMANDS.items():
-        heading = groups.get(command.group, f"{command.group}:")
-        groups[command.group] = f"{heading}\n  {name:<14}{command.help}"
+        group = group_of(name)
+        heading = groups.get(group, f"{group}:")
+        groups[group] = f"{heading}\n  {name:<14}{command.help}"
     return list(groups.values())
 
 

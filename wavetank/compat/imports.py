@@ -78,7 +78,7 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
                 target = import_module(place)
                 shown = name if module.startswith("wavetank.compat.") else old
                 warn_deprecated(shown, _replacement(new), callers)
-                return getattr(target, attribute) if attribute else target
+                return getattr(target, attribute) if attribute else _under_old_name(old, target)
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
 
 
@@ -123,6 +123,39 @@ def _add_deprecated_names(module: ModuleType) -> None:
                 setattr(module, name, value)
 
 
+class _AdaptedModule(ModuleType):
+    """A moved module in which some old names stand for adapters. The rest is the present module."""
+
+    def __init__(self, name: str, present: ModuleType, adapted: list[str]) -> None:
+        super().__init__(name, present.__doc__)
+        public = [each for each in (*vars(present), *adapted) if not each.startswith("_")]
+        vars(self).update(__wrapped__=present, __spec__=present.__spec__, __all__=public)
+        vars(self)["__getattr__"] = partial(deprecated_attribute, name)
+
+    def __getattr__(self, name: str) -> Any:
+        present = self.__wrapped__
+        if name in vars(present):
+            return vars(present)[name]
+        return deprecated_attribute(present.__name__, name, callers=2)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        setattr(self.__wrapped__, name, value)
+
+    def __delattr__(self, name: str) -> None:
+        delattr(self.__wrapped__, name)
+
+    def __dir__(self) -> list[str]:
+        return dir(self.__wrapped__)
+
+
+@cache
+def _under_old_name(old: str, present: ModuleType) -> ModuleType:
+    """Return the module to bind to an old name: the present one, unless the old has adapters."""
+    prefix = f"{old}:"
+    adapted = [each.removeprefix(prefix) for each in aliases() if each.startswith(prefix)]
+    return _AdaptedModule(old, present, adapted) if adapted else present
+
+
 class _AliasLoader:
     """Binds an old module name to the present module, so that no second copy is made."""
 
@@ -138,7 +171,7 @@ class _AliasLoader:
             import_module("wavetank.compat.first_release.constructors").install()
         if not _is_importing_submodule_of(module.__name__):
             warn_deprecated(module.__name__, _replacement(self.target))
-        sys.modules[module.__name__] = target
+        sys.modules[module.__name__] = _under_old_name(module.__name__, target)
 
 
 def _is_importing_submodule_of(package: str) -> bool:

@@ -58,6 +58,7 @@ class PodIndex:
     - ``assumptions``: each assumption, with the objects that it concerns.
     - ``unserved``: by node, the DaemonSet pods that are pending for it from the start.
     - ``written_off``: the pods that are stuck terminating and need no replacement.
+    - ``excess``: deprecated. It overrides entries of that property, and affects no plan.
     - ``rejected``: by owner, the latest attempt to create pods, if the API server rejected some.
     """
 
@@ -78,8 +79,9 @@ class PodIndex:
     assumptions: dict[str, list[str]] = field(factory=dict)
     unserved: dict[str, list[str]] = field(factory=dict)
     written_off: set[str] = field(factory=set)
-    creator: PodCreator = field()
-    rejected: dict[Owner, Creation] = field(factory=dict)
+    _excess: dict[str, list[tuple[Any, str, int]]] = field(factory=dict, repr=False)
+    creator: PodCreator = field(kw_only=True)
+    rejected: dict[Owner, Creation] = field(factory=dict, kw_only=True)
 
     @creator.default
     def _new_creator(self) -> PodCreator:
@@ -91,7 +93,8 @@ class PodIndex:
         from wavetank.compat.quotas import overdrawn
 
         warn_deprecated("Facts.excess", "PodIndex.creator.quotas")
-        return {space: overdrawn(self, space) for space in self.creator.quotas.by_namespace}
+        spaces = self.creator.quotas.by_namespace
+        return {space: overdrawn(self, space) for space in spaces} | self._excess
 
     def assume(self, sentence: str, *about: str) -> None:
         """Record an assumption about these objects. Each sentence is reported once."""

@@ -350,6 +350,9 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     return evolve(state, may=(low[1], high[1]), entry=entry, conditions=tuple(conditions))
 
 
+_NO_SYNCS = Syncs()
+
+
 @history(
     "kube",
     source=f"{HPA_DOCS}, algorithm details, scaling behavior",
@@ -359,7 +362,7 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     ghosts=(syncs_in_progress,),
 )
 def an_autoscaler_follows_its_metrics(
-    book: ScalingHistory, seen: ReconcileBegan | Answered | ReconcileRan, syncs: Syncs
+    book: ScalingHistory, seen: ReconcileBegan | Answered | ReconcileRan, syncs: Syncs = _NO_SYNCS
 ) -> Generator[str, None, ScalingHistory]:
     """An autoscaler scales to exactly what its metrics require, within its windows and policies.
 

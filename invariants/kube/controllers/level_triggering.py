@@ -101,7 +101,7 @@ def a_restart_finds_nothing_undone(
     action: Action,
     after: ControlPlane,
     asleep: MissedKeys,
-    unseen: frozenset[str],
+    unseen: frozenset[str] = frozenset(),
     excuses: Excuses | None = None,
 ) -> Iterator[str]:
     """An idle controller would make no write if it restarted.

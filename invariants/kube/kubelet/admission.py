@@ -221,7 +221,7 @@ def kubelets_refuse_what_does_not_fit(
     action: Action,
     after: ControlPlane,
     observed: tuple[PodRejected | Answered, ...],
-    unfit: frozenset[str],
+    without_room: frozenset[str],
 ) -> Iterator[str]:
     """A kubelet rejects a pod for node affinity or insufficient resources only if that is true.
 
@@ -243,7 +243,7 @@ def kubelets_refuse_what_does_not_fit(
                 )
         elif (
             seen.reason != "Evicted"
-            and seen.uid not in unfit
+            and seen.uid not in without_room
             and _fits_on(after.machines[seen.node], pod)
         ):
             yield f"{seen.sentence()}, although the pod fits alongside all pods running on the node"

@@ -55,6 +55,8 @@ def allocations_of(service: Service) -> Iterator[str]:
 AllocationTimes = FrozenMap[str, int]
 """A time in seconds for each Service, by key."""
 
+_NO_PATCHES = AllocationTimes()
+
 
 @ghost(
     "kube",
@@ -86,7 +88,7 @@ def patch_allocation_times(
     ghosts=(patch_allocation_times,),
 )
 def each_service_has_an_address_of_its_own(
-    holders: AllocationOwners, seen: ApiEvent, patched_since: AllocationTimes
+    holders: AllocationOwners, seen: ApiEvent, patched_since: AllocationTimes = _NO_PATCHES
 ) -> Generator[str, None, AllocationOwners]:
     """No two Services have the same cluster IP or node port.
 

@@ -1,0 +1,211 @@
+"""Built-in invariant functions with the parameters that they had in release c07ea808.
+
+Only the old module paths give these adapters. They serve direct calls and declare no invariant: a
+checker always evaluates the present function of the same name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.invariants.kube.apps import daemon_sets, replica_set_expectations
+from wavetank.invariants.kube.apps.daemon_sets import FailedPodDeletions
+from wavetank.invariants.kube.apps.replica_set_expectations import EXPECTATIONS_TIMEOUT, CreatedPods
+from wavetank.invariants.kube.controllers import expectations
+from wavetank.invariants.kube.kubelet import admission
+from wavetank.invariants.kube.oracle.daemon_sets import daemon_pod_range, target_node
+from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
+from wavetank.invariants.kube.policy import disruption_budgets
+from wavetank.invariants.kube.policy.disruption_budgets import ScaleReads
+from wavetank.model.api.batch import Job
+from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.kinds import store_prefix
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.workloads import ReplicaSet
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
+from wavetank.model.world import Action, Observation
+
+REPLACEMENTS = {
+    name: f"wavetank.invariants.kube.{module}:{name}"
+    for name, module in {
+        "a_budget_expects_what_workloads_ask_for": "policy.disruption_budgets",
+        "a_job_of_one_pod_runs_once": "batch.job_executions",
+        "a_node_takes_what_it_has_room_for": "kubelet.admission",
+        "a_rollout_is_under_way": "apps.deployments",
+        "expectations_hold_for_ever": "apps.replica_set_expectations",
+        "expectations_prevent_surplus_pods": "apps.replica_set_expectations",
+        "failed_daemons_are_replaced_ever_more_slowly": "apps.daemon_sets",
+        "nobody_waits_for_what_has_happened": "controllers.expectations",
+        "one_daemon_a_node": "apps.daemon_sets",
+        "one_pod_of_a_name_runs_by_force_too": "apps.pod_safety",
+    }.items()
+} | {"Unseen": "wavetank.invariants.kube.apps.replica_set_expectations:CreatedPods"}
+
+
+# -- formerly invariants on one state, now on a step or on the whole cluster ----------------------
+
+
+def a_job_of_one_pod_runs_once(plane: ControlPlane) -> Iterator[str]:
+    """The pods of a Job with one completion do not run on two nodes."""
+    for job in plane.objects(Job.kind):
+        nodes = [
+            node
+            for node, machine in plane.machines.items()
+            if any(
+                sandbox.state == "running" and sandbox.key.startswith(f"{key_of(job)}-")
+                for sandbox in machine.pods.values()
+            )
+        ]
+        if job.spec.completions == 1 and len(nodes) > 1:
+            yield f"Job {key_of(job)} has completions=1, but runs on nodes {' and '.join(nodes)}"
+
+
+def one_daemon_a_node(store: Store) -> Iterator[str]:
+    """A DaemonSet does not have two pods for one node."""
+    found: dict[tuple[str, str], str] = {}
+    for pod in (kv.value for kv in store.range(store_prefix(Pod.kind))):
+        owner = controller_of(pod)
+        if owner is None or owner.kind != DaemonSet.kind or is_deleting(pod):
+            continue
+        place = owner.uid, target_node(pod)
+        if place in found:
+            yield f"pods {found[place]} and {key_of(pod)} are both for node {place[1]}"
+        found[place] = key_of(pod)
+
+
+def a_rollout_is_under_way(store: Store) -> bool:
+    """Two ReplicaSets have replicas at the same time."""
+    sets = store.range(store_prefix(ReplicaSet.kind))
+    return len([kv for kv in sets if kv.value.spec.replicas > 0]) > 1
+
+
+# -- invariants whose ghost variables have changed ------------------------------------------------
+
+
+def nobody_waits_for_what_has_happened(
+    plane: ControlPlane, excused: frozenset[Any]
+) -> Iterator[str]:
+    """``excused`` holds the UIDs of owners, or is the present value of ``may_miss_a_pod``."""
+    uids = (each if isinstance(each, str) else each[0] for each in excused)
+    missed = frozenset((uid, False) for uid in uids)
+    yield from expectations.nobody_waits_for_what_has_happened(plane, missed)
+
+
+def a_node_takes_what_it_has_room_for(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[PodStarted | PodRejected, ...],
+    without_room: frozenset[str],
+) -> Iterator[str]:
+    """Check rejections for node pressure and for resources, which are now two invariants."""
+    yield from admission.a_node_takes_what_it_has_room_for(before, action, after, observed)
+    rejections = tuple(
+        seen for seen in observed if isinstance(seen, PodRejected) and seen.reason != "NodeAffinity"
+    )
+    yield from admission.kubelets_refuse_what_does_not_fit(
+        before, action, after, rejections, without_room
+    )
+
+
+# -- monitors whose state has changed -------------------------------------------------------------
+
+RunningPods = FrozenMap[str, tuple[str, str]]
+"""The node and UID of each running pod, by key."""
+
+
+def one_pod_of_a_name_runs_by_force_too(
+    running: RunningPods, seen: PodStarted | PodStopped
+) -> Generator[str, None, RunningPods]:
+    """Two nodes never run pods with the same name at the same time."""
+    other = running.get(seen.pod)
+    if isinstance(seen, PodStopped):
+        return running.discard(seen.pod) if other == (seen.node, seen.uid) else running
+    if other is not None and other[0] != seen.node:
+        yield f"{seen.sentence()}, but node {other[0]} still runs {seen.pod} ({other[1]})"
+    return running.set(seen.pod, (seen.node, seen.uid))
+
+
+def a_budget_expects_what_workloads_ask_for(
+    read: ScaleReads, seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, ScaleReads]:
+    """``read`` holds the scales that the current sync has read."""
+    view: Any = getattr(seen, "view", None)  # a response has none, and needs none
+    syncs = FrozenMap({seen.process: (view, read)})
+    after = yield from disruption_budgets.a_budget_expects_what_workloads_ask_for(syncs, seen)
+    return after[seen.process][1] if seen.process in after else read
+
+
+def failed_daemons_are_replaced_ever_more_slowly(
+    gone: FailedPodDeletions, seen: ReconcileBegan | Asked
+) -> Generator[str, None, FailedPodDeletions]:
+    """Failed daemon pods on a node are deleted with exponential backoff.
+
+    Without the sync's revisions, a pod counts as current if its images and node selector are.
+    """
+    if isinstance(seen, ReconcileBegan):
+        present = daemon_sets.failed_daemons_are_replaced_ever_more_slowly
+        return (yield from present(gone, seen, FrozenMap()))
+    request, view = seen.request, seen.view
+    is_deletion = isinstance(request, Delete) and request.kind == Pod.kind
+    pod = view.get(Pod, request.key) if isinstance(request, Delete) and is_deletion else None
+    owner = view.get(DaemonSet, str(seen.key))
+    if pod is None or owner is None or pod.status.phase != "Failed":
+        return gone
+    node, revision = view.get(Node, target_node(pod)), daemon_sets._revision_fields
+    if node is None or not daemon_pod_range(owner, node)[1]:
+        return gone
+    if revision(owner.spec.template) != revision(pod):
+        return gone
+    place = f"{seen.process} {owner.metadata.uid} {target_node(pod)}"
+    last, times = gone.get(place, (0, 0))
+    elapsed = view.now - last
+    times = 0 if elapsed > daemon_sets.BACKOFF_RESET else times
+    backoff = min(2 ** (times - 1), 900) if times else 0
+    if elapsed < backoff:
+        yield f"{seen.sentence()} {elapsed} s after the previous one; the backoff is {backoff} s"
+    return gone.set(place, (view.now, times + 1))
+
+
+@frozen
+class Unseen(CreatedPods):
+    """``given_up``: the UIDs of the ReplicaSets whose expectations have expired."""
+
+    given_up: tuple[str, ...] = ()
+
+
+def expectations_hold_for_ever(
+    unseen: CreatedPods, seen: Observation
+) -> Generator[str, None, Unseen]:
+    """A ReplicaSet creates no pod beyond spec.replicas, however long its cache lags."""
+    after = yield from replica_set_expectations.expectations_hold_for_ever(unseen, seen)
+    is_reset = after is not unseen and isinstance(seen, Answered | ReconcileBegan)
+    return Unseen(after.owners, () if is_reset else getattr(unseen, "given_up", ()))
+
+
+def expectations_prevent_surplus_pods(
+    unseen: CreatedPods, seen: Observation
+) -> Generator[str, None, Unseen]:
+    """The same, except for the ReplicaSets whose expectations have expired."""
+    given_up: tuple[str, ...] = getattr(unseen, "given_up", ())
+    if isinstance(seen, ReconcileBegan | Asked) and seen.process == REPLICA_SET_CONTROLLER:
+        owner = seen.view.get(ReplicaSet, str(seen.key))
+        uid = "" if owner is None else owner.metadata.uid
+        if isinstance(seen, Asked):
+            if uid in given_up:
+                return Unseen(unseen.owners, given_up)
+        elif (expected := seen.memory.get(uid)) is not None:
+            is_waiting = expected.creations > 0 or expected.deletions
+            if is_waiting and seen.view.now - int(expected.since) > EXPECTATIONS_TIMEOUT:
+                given_up += (uid,)
+    return (yield from expectations_hold_for_ever(Unseen(unseen.owners, given_up), seen))
