@@ -141,7 +141,7 @@ def a_budget_expects_what_workloads_ask_for(
 ) -> Generator[str, None, ScaleReads]:
     """``read`` holds the scales that the current sync has read."""
     view: Any = getattr(seen, "view", None)  # a response has none, and needs none
-    syncs: disruption_budgets.Syncs = FrozenMap({seen.process: (view, read)})
+    syncs = disruption_budgets.Syncs().set(seen.process, (view, read))
     after = yield from disruption_budgets.a_budget_expects_what_workloads_ask_for(syncs, seen)
     return after[seen.process][1] if seen.process in after else read
 
