@@ -47,6 +47,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     wanted = _wanted(view)
     attached = {name: set(attached_to(node)) for name, node in nodes.items()}
     unwanted: dict[str, Noticed] = {}
+    detaching: dict[str, Noticed] = {}
     for name, node in nodes.items():
         for volume in attached_to(node):
             if volume in wanted.get(name, ()):
@@ -54,6 +55,7 @@ def reconcile(view: View, key: str) -> Reconciling:
             began = since.get(f"{name}/{volume}", Noticed(view.now)).at
             if may_detach(node, volume, view.now - began):
                 attached[name].discard(volume)
+                detaching[f"{name}/{volume}"] = Noticed(began)
             else:
                 unwanted[f"{name}/{volume}"] = Noticed(began)
     taken = {volume for node in nodes.values() for volume in attached_to(node)}
@@ -66,14 +68,20 @@ def reconcile(view: View, key: str) -> Reconciling:
     if fresh := taken.difference(*map(attached_to, nodes.values())):
         listed: Response = yield List(Node.kind)
         if not listed.ok or any(fresh.intersection(attached_to(e.value)) for e in listed.obj):
-            return Reconciled(1)
+            return (yield from _retry(unwanted | detaching))
     for name, node in nodes.items():
         if attached[name] != set(attached_to(node)):
             response: Response = yield view.update_status(with_attached(node, attached[name]))
             if not response.ok:
-                return Reconciled(1)
+                return (yield from _retry(unwanted | detaching))
     waits = [each.at + LONGEST_UNMOUNT - view.now for each in unwanted.values()]
     return Reconciled(max(1, min(waits))) if waits else None
+
+
+def _retry(unwanted: dict[str, Noticed]) -> Reconciling:
+    """Requeue after a failure. A detach that did not happen keeps the time of its request."""
+    yield Remember(FrozenMap(unwanted))
+    return Reconciled(1)
 
 
 def may_detach(node: Node, volume: str, seconds: int) -> bool:

@@ -147,6 +147,9 @@ def a_mounted_volume_is_detached_after_six_minutes(
     if not is_idle or was_fault_injected(after, "crash process", "skew clock"):
         return
     for (name, volume), began in since.items():
+        current = after.object(Node.kind, name)
+        if current is None or volume not in attached_volumes(current):
+            continue  # already detached, which the controller's cache does not show yet
         left, node = began + MAX_WAIT_FOR_UNMOUNT - first.view.now, first.view.get(Node, name)
         is_due = left <= 0 and node.status.ready != "True"
         if is_due or (left > 0 and (last.requeue_after is None or last.requeue_after > left)):
