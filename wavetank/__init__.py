@@ -96,6 +96,25 @@ if TYPE_CHECKING:
     from wavetank.model.api.runtime_class import RuntimeClass as RuntimeClass
     from wavetank.model.api.network_policy import NetworkPolicy as NetworkPolicy
     from wavetank.model.api.network_policy import IngressClass as IngressClass
+    from wavetank.model.api.stored_kinds import CSIDriver as CSIDriver
+    from wavetank.model.api.stored_kinds import CSIStorageCapacity as CSIStorageCapacity
+    from wavetank.model.api.stored_kinds import VolumeAttachment as VolumeAttachment
+    from wavetank.model.api.stored_kinds import VolumeAttributesClass as VolumeAttributesClass
+    from wavetank.model.api.stored_kinds import ServiceCIDR as ServiceCIDR
+    from wavetank.model.api.stored_kinds import (
+        CertificateSigningRequest as CertificateSigningRequest,
+    )
+    from wavetank.model.api.stored_kinds import (
+        ValidatingAdmissionPolicy as ValidatingAdmissionPolicy,
+    )
+    from wavetank.model.api.stored_kinds import (
+        ValidatingAdmissionPolicyBinding as ValidatingAdmissionPolicyBinding,
+    )
+    from wavetank.model.api.stored_kinds import APIService as APIService
+    from wavetank.model.api.stored_kinds import FlowSchema as FlowSchema
+    from wavetank.model.api.stored_kinds import (
+        PriorityLevelConfiguration as PriorityLevelConfiguration,
+    )
     from wavetank.model.api.access import ClusterRole as ClusterRole
     from wavetank.model.api.access import RoleBinding as RoleBinding
     from wavetank.model.api.access import ClusterRoleBinding as ClusterRoleBinding

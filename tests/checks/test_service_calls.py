@@ -51,7 +51,7 @@ CALL = {"ORDERS_URL": "http://orders"}
         ({"wait": "until nc -z -w 2 orders 80; do echo 'no orders:81'; sleep 1; done"}, None),
         ({"wait": "until nc -z -w 2 orders 8080; do sleep 1; done"}, PORT),
         ({"wait": 'while ! pg_isready -h "$DB"; do :; done', "env": {"DB": "orders"}}, PORT),
-        ({"wait": "until nslookup old-orders; do sleep 1; done"}, MISSING),
+        ({"wait": "until nslookup old-orders; do sleep 1; done"}, "warning called-service-missing"),
         ({"wait": "./wait-for-it.sh db:5432 -t 0"}, "warning called-service-missing"),
         ({"wait": "until </dev/tcp/orders/81; do sleep 1; done"}, PORT),
     ],

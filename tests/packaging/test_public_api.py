@@ -36,7 +36,8 @@ def test_run_time_names_are_those_that_type_checkers_see():
 
 def test_every_kind_is_exported():
     missing = [row.kind for row in ROWS if getattr(wavetank, row.kind, None) is not row.cls]
-    assert missing == ["Role"]  # wavetank.Role is a Raft member's role; query the kind by name
+    # These names mean a Raft member's role and a workload's template; query the kinds by name.
+    assert missing == ["Role", "PodTemplate"]
 
 
 def test_names_are_imported_on_first_use():

@@ -121,10 +121,10 @@ def test_pods_are_released_when_an_externally_managed_job_takes_the_name():
     assert not play("a_job_sync_keeps_to_its_own_job", recipe, script).world.objects("Pod")
 
 
-def test_a_success_policy_for_dropped_indexes_is_not_met():
+def test_a_job_cannot_drop_the_indexes_of_its_success_policy():
     recipe = {"subject": "indexed_job", "work.successPolicy": "some"}
     run = play(
         "a_job_is_over_by_its_policies", recipe, f"{RUNNING}; patch_object completions=1; settle"
     )
     (job,) = run.world.objects("Job")
-    assert (job.spec.completions, job.status.conditions) == (1, ())
+    assert (job.spec.completions, job.status.conditions) == (2, ())
