@@ -7,6 +7,7 @@ compared with its own cache after every event and every cycle, so informer lag e
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import combinations
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -31,6 +32,9 @@ from wavetank.model.world import Action
 
 MAX_CHECKED_PODS = 48
 """The largest number of cached pods for which every event is checked."""
+
+MAX_CHECKED_ASSUMED = 8
+"""The largest number of assumed pods for which every outcome of their bindings is checked."""
 
 
 def cached_pod(plane: ControlPlane, process: Any, key: Any) -> Pod | None:
@@ -134,16 +138,27 @@ def parked_pods(
 
 
 def _fits_without_further_events(attempt: Attempt, name: str) -> bool:
-    """Return whether the pod fits, whatever becomes of the assumed pods and old nominations."""
+    """Return whether the pod fits, whatever becomes of the assumed pods and old nominations.
+
+    Every subset of the assumed pods counts: a spread can admit the pod beside none and beside all
+    of them, but not beside some. The pod then waits for the events of their bindings.
+    """
     if not attempt.surely_fits(name):
         return False
     bound = [each for each in attempt.placed if each[0].spec.node_name]
+    assumed = [each for each in attempt.placed if not each[0].spec.node_name]
+    if len(assumed) > MAX_CHECKED_ASSUMED:
+        return False
     shown = [
         (each, each.status.nominated_node_name)
         for each in attempt.view.on_node(Pod, "")
         if each.status.nominated_node_name in attempt.nodes and each is not attempt.pod
     ]
-    return attempt.surely_fits(name, bound) and attempt.surely_fits(name, [*attempt.placed, *shown])
+    return attempt.surely_fits(name, [*attempt.placed, *shown]) and all(
+        attempt.surely_fits(name, [*bound, *some])
+        for size in range(len(assumed) + 1)
+        for some in combinations(assumed, size)
+    )
 
 
 @transition(
