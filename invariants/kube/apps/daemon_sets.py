@@ -49,7 +49,7 @@ from wavetank.invariants.kube.oracle.set_syncs import (
 from wavetank.invariants.kube.oracle.state import runs_controllers, was_fault_injected
 from wavetank.invariants.kube.oracle.status_updates import find_status_mismatches, status_update_of
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.triggers import Fired, trigger
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
@@ -145,7 +145,10 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
 
 
 @trigger(
-    "kube", sees=(ReconcileBegan, Answered, ApiEvent), by=(DAEMON_SET_CONTROLLER,), of=(Pod.kind,)
+    "kube",
+    sees=(ReconcileBegan, Answered, ApiEvent),
+    by=(DAEMON_SET_CONTROLLER,),
+    of=(Pod.kind, DaemonSet.kind),
 )
 def daemon_pods_may_go_uncounted(
     before: ControlPlane, seen: ReconcileBegan | Answered | ApiEvent, after: ControlPlane
@@ -153,8 +156,11 @@ def daemon_pods_may_go_uncounted(
     """The controller cannot know of a pod that it created, or pods changed their owner.
 
     A creation is unknown if its response is an error, or if the expectations were lost or expired.
+    The deletion of a DaemonSet clears its expectations, even while it is being synced.
     """
     if isinstance(seen, ApiEvent):
+        if seen.kind == DaemonSet.kind and seen.verb == "deleted":
+            return (seen.obj.metadata.uid,)
         if seen.kind != Pod.kind or seen.verb == "deleted":
             return False
         old, new = seen.before and controller_of(seen.before), controller_of(seen.obj)
@@ -202,7 +208,8 @@ def one_daemon_a_node(
             and target_node(pod) == node
         ]
         if len(keys) > 1:
-            yield f"DaemonSet {owner.name} has two pods for node {node}: {keys[0]} and {keys[1]}"
+            pods = f"{keys[0]} and {keys[1]}"
+            yield about(owner.uid, f"DaemonSet {owner.name} has two pods for node {node}: {pods}")
 
 
 @history(

@@ -107,6 +107,9 @@ def _may_have_lost_track(plane: ControlPlane, obj: Any) -> bool:
         return True
     if not config.stale_controller_consistency and plane.clock > EXPECTATIONS_TIMEOUT:
         return True
+    reference = controller_of(obj)
+    if reference and reference.uid not in (e.metadata.uid for e in plane.objects(reference.kind)):
+        return True  # the owner's deletion clears its expectations, even during a sync
     is_supplied = any(key_of(each) == key_of(obj) for each in (*config.objects, *config.edits))
     return is_supplied or was_fault_injected(plane, *config.faults)
 
@@ -123,7 +126,8 @@ def no_object_is_created_twice(
     """A controller does not create a dependent for a purpose that an existing one serves.
 
     The purpose is a template, a node, a completion index or a set of endpoints. A duplicate of an
-    object that is not in the cache yet is exempt after a fault or an expectations timeout.
+    object that is not in the cache yet is exempt after a fault, an expectations timeout, or the
+    deletion of its owner.
     """
     for seen in observed:
         if (
