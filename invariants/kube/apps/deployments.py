@@ -144,12 +144,14 @@ class SurgeTotals:
     - ``sizes``: each ReplicaSet's size, as requested so far.
     - ``largest``: if proportional scaling starts above the allowed total, the ReplicaSets of which
       one must absorb the leftover.
+    - ``has_failed``: whether a request of the sync failed, which leaves the sizes unknown.
     """
 
     before: int = 0
     most: int = 0
     sizes: FrozenMap[str, int] = FrozenMap()
     largest: tuple[str, ...] = ()
+    has_failed: bool = False
 
 
 @history(
@@ -174,7 +176,7 @@ def a_rollout_stays_within_its_surge(
     if seen.process != DEPLOYMENT_CONTROLLER:
         return sums
     if isinstance(seen, Answered):
-        return sums if seen.response.ok else SurgeTotals()
+        return sums if seen.response.ok else SurgeTotals(has_failed=True)
     if isinstance(seen, ReconcileRan):
         after = sum(sums.sizes.values())
         if after > max(sums.before, sums.most) and all(sums.sizes[name] for name in sums.largest):
@@ -193,8 +195,8 @@ def a_rollout_stays_within_its_surge(
         return sums
     if isinstance(request, Create) and owner.spec.paused:
         yield f"{seen.sentence()}, although the Deployment is paused"
-    if not is_controlled_by(request.obj, owner):
-        return sums  # it releases this ReplicaSet
+    if sums.has_failed or not is_controlled_by(request.obj, owner):  # the latter is a release
+        return sums
     sizes = sums.sizes.set(request.obj.metadata.name, request.obj.spec.replicas)
     is_adopted = isinstance(request, Update) and request.obj.metadata.name not in sums.sizes
     adopted = request.obj.spec.replicas if is_adopted else 0
