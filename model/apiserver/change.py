@@ -78,7 +78,13 @@ def updated(
     why = why_not_expected(found, obj.metadata.uid, resource_version)
     if why is not None:
         return conflict(obj.kind, key_of(obj), why)
+    obj = with_stored_finalizers(found.value, obj)
     return replaced(found, with_servers_part(found.value, obj, terms), terms)
+
+
+def with_stored_finalizers(stored: Any, obj: Any) -> Any:
+    """Undo a change of a Namespace's ``spec.finalizers``, which only ``finalize`` may make."""
+    return evolve(obj, spec=stored.spec) if isinstance(stored, Namespace) else obj
 
 
 def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:

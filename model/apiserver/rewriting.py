@@ -15,7 +15,6 @@ from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.label_validation import named
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.service import Service
 from wavetank.model.api.validation import not_a_finalizer
 from wavetank.model.apiserver.addresses import give_back, give_to
@@ -26,6 +25,7 @@ from wavetank.model.apiserver.change import (
     with_servers_metadata,
     with_servers_part,
     with_status,
+    with_stored_finalizers,
 )
 from wavetank.model.apiserver.definitions import after_the_last, served_as_defined
 from wavetank.model.apiserver.errors import conflict, invalid
@@ -120,8 +120,7 @@ NO_VERSION = Cause("metadata.resourceVersion", INVALID, "must be specified for a
 
 
 def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
-    if isinstance(stored, Namespace):
-        obj = evolve(obj, spec=stored.spec)
+    obj = with_stored_finalizers(stored, obj)
     if isinstance(stored, CustomResource):  # the API version is not part of the change
         obj = evolve(obj, api_version=stored.api_version)
     changed = with_servers_part(stored, obj, terms)
