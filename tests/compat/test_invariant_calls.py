@@ -172,3 +172,5 @@ def test_a_module_with_adapters_is_otherwise_the_present_one(monkeypatch):
     assert names["BACKOFF_RESET"] == daemon_sets.BACKOFF_RESET
     monkeypatch.setattr(names["module"], "BACKOFF_RESET", 1)
     assert daemon_sets.BACKOFF_RESET == 1
+    monkeypatch.undo()
+    assert names["BACKOFF_RESET"] == daemon_sets.BACKOFF_RESET

@@ -130,7 +130,7 @@ class _AdaptedModule(ModuleType):
         super().__init__(name, present.__doc__)
         public = [each for each in (*vars(present), *adapted) if not each.startswith("_")]
         vars(self).update(__wrapped__=present, __spec__=present.__spec__, __all__=public)
-        vars(self)["__getattr__"] = partial(deprecated_attribute, name)
+        vars(self).update(__getattr__=partial(deprecated_attribute, name), _overwritten={})
 
     def __getattr__(self, name: str) -> Any:
         present = self.__wrapped__
@@ -139,10 +139,16 @@ class _AdaptedModule(ModuleType):
         return deprecated_attribute(present.__name__, name, callers=2)
 
     def __setattr__(self, name: str, value: Any) -> None:
+        if name in vars(self.__wrapped__):
+            self._overwritten.setdefault(name, vars(self.__wrapped__)[name])
         setattr(self.__wrapped__, name, value)
 
     def __delattr__(self, name: str) -> None:
-        delattr(self.__wrapped__, name)
+        """Undo an assignment: patching tools delete what they did not find in ``vars(self)``."""
+        if name in self._overwritten:
+            setattr(self.__wrapped__, name, self._overwritten.pop(name))
+        else:
+            delattr(self.__wrapped__, name)
 
     def __dir__(self) -> list[str]:
         return dir(self.__wrapped__)
