@@ -26,7 +26,7 @@ NUMBERS = (1, 2, 3, 4, 5)
 FIRST_SIZE = 3
 
 PATIENCE = 40.0
-"""Seconds for which a request is repeated, or an election awaited."""
+"""Seconds for which a request is repeated, or members may take to catch up."""
 
 REQUEST_TIMEOUT, RETRY_INTERVAL = 5.0, 0.25
 
@@ -128,7 +128,7 @@ class GrowingCluster:
         self.identify(number)
 
     def identify(self, number: int) -> None:
-        """Wait until the member serves clients, and tell the proxy its ID."""
+        """Wait until the member serves clients, and register its ID with the proxy."""
         self.read_keys(number)
         self._ids[number] = self._status(number).header.member_id
         self.links.names = {f"{found:x}": f"m{each}" for each, found in self._ids.items()}

@@ -67,11 +67,11 @@ def check_role_references(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         if policy_of(manifests).role_of(binding) is not None:
             continue
-        namesake = next((each for each in roles if each.metadata.name == name), None)
+        same_name = next((each for each in roles if each.metadata.name == name), None)
         hint = did_you_mean(name, [each.metadata.name for each in roles])
         advice = f"add the {kind}, or correct roleRef.name"
-        if namesake is not None:
-            hint = f"; the manifests have {kind_and_key_of(namesake)}"
+        if same_name is not None:
+            hint = f"; the manifests have {kind_and_key_of(same_name)}"
             advice = "correct roleRef.kind, or put the Role and its RoleBinding in one namespace"
         yield ManifestFinding(
             MISSING_ROLE.id,

@@ -187,7 +187,7 @@ def _check_missing(manifests: Manifests, call: Call) -> Iterator[ManifestFinding
     why = f"there is no Service {name} in namespace {space}"
     workloads = [each for each in all_pod_sources(manifests) if each.namespace == space]
     near = _find_meant(manifests, call, space, name)
-    namesake = [
+    same_name = [
         each
         for each in workloads
         if _stem(each.name) == _stem(name)
@@ -203,9 +203,9 @@ def _check_missing(manifests: Manifests, call: Call) -> Iterator[ManifestFinding
             why += f" (the nearest is {key_of(service)})"
         fix = f"call {meta.name}.{meta.namespace}{ZONE}"
         yield report_call(manifests, call, MISSING, why, fix, is_certain, UNRESOLVED)
-    elif namesake and not manifests.may_make_more_pods:
-        why += f", although {namesake[0].title} exists"
-        fix = f"add a Service {name} that selects the pods of {namesake[0].title}"
+    elif same_name and not manifests.may_make_more_pods:
+        why += f", although {same_name[0].title} exists"
+        fix = f"add a Service {name} that selects the pods of {same_name[0].title}"
         yield report_call(manifests, call, MISSING, why, fix, call.blocks, UNRESOLVED)
     elif workloads and not manifests.may_make_more_pods:
         fix = f"install Service {name} first, or correct the name"
