@@ -10,7 +10,12 @@ from collections import Counter
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.oracle.job_syncs import JobSync, is_done, job_sync
+from wavetank.invariants.kube.oracle.job_syncs import (
+    EXPECTATIONS_TIMEOUT,
+    JobSync,
+    is_done,
+    job_sync,
+)
 from wavetank.invariants.kube.oracle.jobs import (
     FAILURE_COUNTS,
     JOB_DOCS,
@@ -18,17 +23,32 @@ from wavetank.invariants.kube.oracle.jobs import (
     earlier_failures,
     failure_action,
     has_tracking_finalizer,
+    parse_indexes,
     terminal_condition,
 )
-from wavetank.invariants.kube.oracle.names import COMPLETION_INDEX_ANNOTATION, JOB_CONTROLLER
+from wavetank.invariants.kube.oracle.late_events import a_pod_may_arrive_unexpected
+from wavetank.invariants.kube.oracle.names import (
+    COMPLETION_INDEX_ANNOTATION,
+    JOB_CONTROLLER,
+    JOB_TRACKING_FINALIZER,
+    TERMINAL_PHASES,
+)
+from wavetank.invariants.kube.oracle.ownership import (
+    created_dependent,
+    selected_dependents,
+)
 from wavetank.invariants.kube.oracle.pods import is_ready
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.triggers import about
 from wavetank.model.api.batch import Job
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Update, UpdateStatus
-from wavetank.model.client.observed import ReconcileRan
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 
 INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
 
@@ -245,3 +265,115 @@ def a_finished_job_is_not_synced_again(
         if response.ok and terminal_condition(request.obj.status):
             finished |= {entry}
     return finished
+
+
+@history(
+    "kube",
+    source="job_controller.go: manageJob, expectations",
+    unless=a_pod_may_arrive_unexpected,
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Asked, Answered, ApiEvent),
+    by=(JOB_CONTROLLER,),
+    needs=runs_controllers(JOB_CONTROLLER),
+)
+def a_job_has_no_pods_too_many(
+    hidden: FrozenMap[str, str], seen: ReconcileBegan | Asked | Answered | ApiEvent
+) -> Generator[str, None, FrozenMap[str, str]]:
+    """A Job creates no pod beyond its parallelism, counting created pods not yet in its cache.
+
+    The controller cannot know that count after a crash or a failed create request. It also stops
+    waiting after five minutes.
+    """
+    if isinstance(seen, ApiEvent):
+        if seen.kind != Pod.kind or seen.by != JOB_CONTROLLER or seen.verb == "deleted":
+            return hidden.discard(seen.key) if seen.verb == "deleted" else hidden
+        owner = controller_of(seen.obj)
+        is_created = seen.verb == "created" and owner is not None
+        return hidden.set(seen.key, owner.uid) if is_created and owner is not None else hidden
+    if seen.process != JOB_CONTROLLER:
+        return hidden
+    if isinstance(seen, Answered):
+        return hidden if seen.response.ok else FrozenMap()
+    if not seen.memory:
+        return FrozenMap()
+    job = seen.view.get(Job, str(seen.key))
+    if job is None:
+        return hidden
+    uid = job.metadata.uid
+    expected = seen.memory.get(uid)
+    waited = 0 if expected is None else seen.view.now - expected.since
+    if waited > EXPECTATIONS_TIMEOUT:
+        return FrozenMap()
+    hidden = FrozenMap(
+        {key: job_uid for key, job_uid in hidden.items() if seen.view.get(Pod, key) is None}
+    )
+    if isinstance(seen, Asked) and isinstance(seen.request, Create):
+        ended = ("Succeeded", "Failed")
+        running = [
+            p
+            for p in selected_dependents(seen.view, job, Pod)
+            if p.status.phase not in ended and not is_deleting(p)
+        ]
+        unseen = sum(job_uid == uid for job_uid in hidden.values())
+        most = 1 if job.spec.parallelism is None else job.spec.parallelism
+        if len(running) + unseen >= most:
+            # a late event explains only an excess that the cache does not show
+            yield about(
+                uid if len(running) < most else None,
+                f"{seen.sentence()}, exceeding parallelism={most}: its cache shows "
+                f"{format_count(len(running), 'active pod')}, and it has created {unseen} more "
+                "that the cache does not show yet",
+            )
+    return hidden
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Jobs, completion mode, tracking with finalizers",
+    sees=(Asked,),
+    by=("job-controller",),
+)
+def a_job_pod_has_work_of_its_own(nothing: None, seen: Asked) -> Generator[str, None, None]:
+    """A new Job pod has the tracking finalizer and, if indexed, an index that is not done or in
+    use.
+
+    No pod is created for a Job that is suspended or being deleted.
+    """
+    found = created_dependent(seen)
+    if found is None or not isinstance(found[0], Job):
+        return
+    job, pod = found
+    prefix, spec = seen.sentence(), job.spec
+    if JOB_TRACKING_FINALIZER not in pod.metadata.finalizers:
+        yield (
+            f"{prefix} without the finalizer {JOB_TRACKING_FINALIZER}, so the pod may never be "
+            "counted"
+        )
+    if spec.suspend or is_deleting(job):
+        yield f"{prefix}, although the Job is suspended or being deleted"
+    index = pod.metadata.annotations.get(COMPLETION_INDEX_ANNOTATION, "")
+    if not spec.is_indexed:
+        if index:
+            yield f"{prefix} with completion index {index}, but the Job is not Indexed"
+        return
+    if not index.isdecimal() or int(index) >= (spec.completions or 0):
+        yield (
+            f"{prefix} with invalid completion index {index or '(unset)'} "
+            f"(completions={spec.completions})"
+        )
+        return
+    if pod.metadata.generate_name != f"{job.metadata.name}-{index}-":
+        yield f"{prefix}, but the pod's generateName does not contain its completion index {index}"
+    is_done = int(index) in parse_indexes(job.status.completed_indexes)
+    for other in selected_dependents(seen.view, job, Pod):
+        if other.metadata.annotations.get(COMPLETION_INDEX_ANNOTATION) != index:
+            continue
+        phase = other.status.phase
+        was_given_up = JOB_TRACKING_FINALIZER not in other.metadata.finalizers and not is_done
+        if (phase == "Succeeded" and not was_given_up) or (
+            phase not in TERMINAL_PHASES and not is_deleting(other)
+        ):
+            yield (
+                f"{prefix} for completion index {index}, but pod {other.metadata.name} already "
+                f"has that index and is {phase}"
+            )

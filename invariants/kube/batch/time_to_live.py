@@ -7,9 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.oracle.jobs import expiry_time
-from wavetank.invariants.kube.oracle.names import TTL_CONTROLLER
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.jobs import (
+    expiry_time,
+)
+from wavetank.invariants.kube.oracle.names import (
+    TTL_CONTROLLER,
+)
 from wavetank.invariants.kube.oracle.syncs import (
     Syncs,
     describe_requeue,
@@ -19,7 +23,9 @@ from wavetank.invariants.kube.oracle.syncs import (
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.apiserver.requests import Delete, Get
-from wavetank.model.client.observed import ReconcileRan
+from wavetank.model.client.observed import Answered, Asked, ReconcileRan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.world import Action
 
 
 @history(
@@ -55,3 +61,34 @@ def an_expired_job_is_deleted_in_time(
     for request, _ in deletions:
         if job and (request.uid, request.propagation) != (job.metadata.uid, "Foreground"):
             yield f"{seen.process} must delete Job {sync.key} by its UID and in the foreground"
+
+
+def is_expired(job: Job, now: int) -> bool:
+    expiry = expiry_time(job)
+    return expiry is not None and now >= expiry
+
+
+@transition(
+    "kube",
+    source="Automatic Cleanup for Finished Jobs",
+    sees=(Asked, Answered),
+    by=(TTL_CONTROLLER,),
+)
+def a_job_is_kept_for_its_time(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Asked | Answered, ...],
+) -> Iterator[str]:
+    """A finished Job is not deleted until ttlSecondsAfterFinished has passed.
+
+    The controller must use a live read of the Job, because the TTL may have changed.
+    """
+    job = None
+    for seen in (each for each in observed if each.process.startswith(TTL_CONTROLLER)):
+        if isinstance(seen, Answered):
+            job = seen.response.obj
+        elif isinstance(seen.request, Delete) and not (
+            isinstance(job, Job) and is_expired(job, seen.view.now)
+        ):
+            yield f"{seen.sentence()} before ttlSecondsAfterFinished has expired"

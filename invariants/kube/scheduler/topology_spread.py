@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
 from wavetank.invariants.kube.oracle.stale_snapshots import is_informed_binding, node_facts
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.scheduler.placement import find_conflict
-from wavetank.invariants.kube.scheduler.preemption import LOOP_THRESHOLD
+from wavetank.invariants.kube.scheduler.preemption_cascades import LOOP_THRESHOLD
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only

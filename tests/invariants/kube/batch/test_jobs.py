@@ -15,11 +15,11 @@ from wavetank.invariants.kube.batch.cron_jobs import (
     a_time_has_one_job,
     jobs_that_may_not_overlap_do_not,
 )
-from wavetank.invariants.kube.batch.jobs import (
+from wavetank.invariants.kube.batch.job_pods import a_job_has_no_pods_too_many
+from wavetank.invariants.kube.batch.job_status import (
     FinishedPods,
     a_job_counts_each_pod_once,
     a_job_ends_for_a_reason,
-    a_job_has_no_pods_too_many,
     ended_pods,
     what_a_job_has_counted_stays_counted,
 )

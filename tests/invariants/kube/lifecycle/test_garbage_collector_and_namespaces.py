@@ -10,14 +10,18 @@ from tests.invariants.kube.running_pod import KEY, UID
 from tests.model.controllers.conftest import Driven
 from wavetank.invariants.kube.controllers.dependents import orphans_find_their_owner
 from wavetank.invariants.kube.lifecycle.garbage_collector import (
+    nothing_outlives_all_its_owners,
+    what_an_owner_holds_is_not_collected,
+)
+from wavetank.invariants.kube.lifecycle.garbage_collector_finalizers import (
     OrphanedDependents,
     deletions_come_to_their_end,
     foreground_waits_for_what_blocks,
     left_behind,
-    nothing_outlives_all_its_owners,
     orphans_stay,
+)
+from wavetank.invariants.kube.lifecycle.garbage_collector_syncs import (
     the_collector_deletes_whom_it_saw,
-    what_an_owner_holds_is_not_collected,
 )
 from wavetank.invariants.kube.lifecycle.namespaces import (
     a_deleted_namespace_goes,
