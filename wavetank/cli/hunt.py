@@ -290,8 +290,8 @@ def run(options: argparse.Namespace) -> int:
             workers: TaskPool | None = None
             if options.dask:
                 workers = DaskPool(options.dask)
-            elif options.jobs or (usable_cores() > 1 and _is_own_process()):
-                workers = ProcessPool(options.jobs or usable_cores())
+            elif (jobs := options.jobs or (usable_cores() if _is_own_process() else 1)) > 1:
+                workers = ProcessPool(jobs)
             result = run_parallel_hunt(workers, job, on_progress, starts_here=is_default)
     early_saves.give_way_to(result.traces)
     reached = result.conditions
