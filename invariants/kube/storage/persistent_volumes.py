@@ -49,6 +49,10 @@ def _claim_uid(volume: PersistentVolume) -> str:
     return claim_reference(volume)[1]
 
 
+def _is_released(volume: PersistentVolume | None) -> bool:
+    return volume is not None and volume.status.phase == "Released"
+
+
 @ghost(
     "kube",
     start=lambda plane: frozenset[tuple[str, str]](),
@@ -257,7 +261,8 @@ def a_volume_is_released_only_after_its_claim(
         ):
             continue  # a user has edited the claimRef; the deletion has only a UID precondition
         if claim is not None and claim.metadata.uid == uid:
-            if is_deleted or seen.obj.status.phase == "Released":
+            # A Released volume that a user has freed keeps its phase in the write that binds it.
+            if is_deleted or (_is_released(seen.obj) and not _is_released(seen.before)):
                 yield f"{seen.sentence()}: it is reclaimed, although its claim {key} still exists"
         elif is_deleted and not uid:
             yield f"{seen.sentence()}, although it has never been bound"
