@@ -12,6 +12,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
+from functools import partial
 from itertools import chain
 from math import inf
 from random import Random
@@ -28,7 +29,7 @@ from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, group_by_cause
 from wavetank.hunts.coverage import ReachedConditions, record_coverage
-from wavetank.hunts.other_drivers import DRIVERS
+from wavetank.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioTurns
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.plurals import format_count
@@ -174,12 +175,12 @@ class HuntOptions:
     - ``swarm``: generates random configurations in addition.
     - ``first``: yields runs to execute before the random ones.
     - ``corpus``: action sequences from earlier hunts. With None, none are read or reported.
-    - ``driver``: chooses the steps. Only the random walk uses more than the main configuration.
+    - ``driver``: chooses the steps. Only the random walk uses ``variants`` and ``swarm``.
     - ``polishes``: if a counterexample was found quickly, search again for a shorter one.
     - ``shrinks``: if False, counterexamples are left as found.
     - ``on_run``: called with each run.
     - ``keeps_config``: shrinking does not change the configuration, because the user chose it.
-    - ``scenarios``: search scenarios on generated clusters, in addition to the walks.
+    - ``scenarios``: search scenarios on generated clusters, in addition to the walks or the machine.
     - ``coverage``: record the conditions of the model that the hunt reaches.
     """
 
@@ -321,11 +322,14 @@ class _Hunt:
     def _runs(
         self, checker: Checker[Any], config: Any, walks: MultiConfigWalk[Any], random: Random
     ) -> Iterator[Run[Any]]:
-        if self.ground.driver != WALK:
-            drive = DRIVERS[self.ground.driver]
+        plan, driver = self.ground.scenarios, self.ground.driver
+        if driver != WALK:
+            drive = DRIVERS[driver]
+            if driver in MACHINE_DRIVERS and plan is not None and self.scenarios is not None:
+                runs = self.scenarios.runs(checker, random)
+                drive = partial(MACHINE_DRIVERS[driver], turns=ScenarioTurns(runs, plan.walk_share))
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
-        plan = self.ground.scenarios
         if plan is None or self.scenarios is None:
             yield from self._walks(chain(self.ground.first(checker), walks), self.steps)
             return

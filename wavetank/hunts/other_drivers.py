@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from itertools import count, product
+from itertools import chain, count, product
 from typing import Any, Protocol
 
 import attrs
@@ -116,8 +116,31 @@ class _StopHypothesis(BaseException):
     """Raised to end a Hypothesis test without a failure that Hypothesis would investigate."""
 
 
+class ScenarioTurns:
+    """Plays the ``runs`` of a scenario search between those of a machine, as ``KubeMachine`` does.
+
+    The machine keeps ``machine_share`` of the steps.
+    """
+
+    def __init__(self, runs: Iterator[Run[Any]], machine_share: float) -> None:
+        self._runs, self._ratio = runs, (1 - machine_share) / machine_share
+        self._steps_due = 0.0
+
+    def after(self, run: Run[Any]) -> Iterator[Run[Any]]:
+        """Yield the scenarios' runs that are due after one of the machine's."""
+        self._steps_due += (len(run.actions) - run.inherited) * self._ratio
+        while self._steps_due > 0 and (played := next(self._runs, None)) is not None:
+            self._steps_due -= max(len(played.actions) - played.inherited, 1)
+            yield played
+
+
 def _run_hypothesis(
-    kind: str, checker: Checker[Any], config: Any, number: int, meter: BudgetMeter
+    kind: str,
+    checker: Checker[Any],
+    config: Any,
+    number: int,
+    meter: BudgetMeter,
+    turns: ScenarioTurns | None = None,
 ) -> Run[Any] | None:
     from hypothesis import HealthCheck, Phase, Verbosity, seed, settings
 
@@ -126,9 +149,10 @@ def _run_hypothesis(
     from wavetank.drivers.machine import machine_for, run_machine
 
     def on_run(run: Run[Any]) -> None:
-        meter.count(run)
-        if run.findings or meter.spent():
-            raise _StopHypothesis(run)
+        for each in chain((run,), () if turns is None else turns.after(run)):
+            meter.count(each)
+            if each.findings or meter.spent():
+                raise _StopHypothesis(each)
 
     endless = settings(
         max_examples=10**9,
@@ -151,8 +175,12 @@ def _run_hypothesis(
     return None
 
 
+MACHINE_DRIVERS = {kind: partial(_run_hypothesis, kind) for kind in ("machine", "backend")}
+"""The drivers that run a state machine. They also take ``turns``."""
+
 DRIVERS: dict[str, Driver] = {
     "explore": run_bounded_searches,
-    **{kind: partial(_run_hypothesis, kind) for kind in ("machine", "backend", "binary")},
+    **MACHINE_DRIVERS,
+    "binary": partial(_run_hypothesis, "binary"),
 }
 """The drivers, by name."""

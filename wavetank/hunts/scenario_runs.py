@@ -47,6 +47,13 @@ class ScenarioPlan:
     part: int | None = None
 
 
+def shuffled_seeds(random: Random) -> list[Scenario]:
+    """Return the shipped seeds in a random order that roughly follows their rank."""
+    seeds = shipped_seeds()
+    places = [(rank + 1) * random.uniform(1, RANK_JITTER) for rank in range(len(seeds))]
+    return [seeds[rank] for rank in sorted(range(len(seeds)), key=places.__getitem__)]
+
+
 @cache
 def seed_slices() -> tuple[tuple[Scenario, ...], ...]:
     """Return the shipped seeds, divided among the first tasks of a parallel hunt."""
@@ -103,8 +110,6 @@ class ScenarioRuns:
             yield self._last.run
 
     def _ordered_seeds(self, random: Random) -> Sequence[Scenario]:
-        part, seeds = self._plan.part, shipped_seeds()
-        if part is not None:
+        if (part := self._plan.part) is not None:
             return seed_slices()[part] if part < len(seed_slices()) else ()
-        places = [(rank + 1) * random.uniform(1, RANK_JITTER) for rank in range(len(seeds))]
-        return [seeds[rank] for rank in sorted(range(len(seeds)), key=places.__getitem__)]
+        return shuffled_seeds(random)
