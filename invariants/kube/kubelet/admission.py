@@ -7,7 +7,7 @@ store, and with what the kubelet has read.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, transition
@@ -261,7 +261,10 @@ def admitted_pods_match_their_node(
     after: ControlPlane,
     observed: tuple[PodStarted | Answered, ...],
 ) -> Iterator[str]:
-    """A kubelet admits a pod only if the node's labels match, and reserves all of its requests."""
+    """A kubelet admits a pod only if the node's labels match, and reserves all of its requests.
+
+    After a reboot, it may carry out a pending resize as soon as it has admitted the pod again.
+    """
     for seen in observed:
         if not isinstance(seen, PodStarted):
             continue
@@ -272,7 +275,10 @@ def admitted_pods_match_their_node(
         nodes = (_known_node(view, machine), *filter(None, _nodes_read(observed)))
         if not any(_matches_node(pod, node) for node in nodes):
             yield f"{seen.sentence()}, although the node's labels do not satisfy the pod"
-        for resource, amount in pod_requests(_as_allocated(pod)).items():
+        requests = pod_requests(_as_allocated(pod))
+        if sandbox.resize == "Completed":
+            requests = pod_requests(Pod(pod.metadata, pod.spec))
+        for resource, amount in requests.items():
             if resource != "pods" and sandbox.requests.get(resource, 0) != amount:
                 yield (
                     f"{seen.sentence()}, but does not reserve its request of "
@@ -330,6 +336,12 @@ def _bound_pods(plane: ControlPlane, node: str) -> dict[str, Pod]:
     return {pod.metadata.uid: pod for pod in pods if not is_terminal(pod)}
 
 
+def _is_smaller(pod: Pod, size: Mapping[str, int]) -> bool:
+    """Return whether a resized pod is stored with less of some resource than ``size``."""
+    listed = pod_requests(_as_allocated(pod))
+    return pod.metadata.generation > 1 and any(listed.get(name, 0) < n for name, n in size.items())
+
+
 @trigger("kube", sees=(PodRejected, ReconcileBegan), by=(KUBELET_PREFIX,))
 def admitted_beside_unlisted_pods(
     before: ControlPlane, seen: PodRejected | ReconcileBegan, after: ControlPlane
@@ -337,13 +349,20 @@ def admitted_beside_unlisted_pods(
     """The node and the store disagreed about the node's pods when a pod went through admission.
 
     A pod that is deleted or terminal in the store still held capacity, or the admission took place
-    at kubelet startup, since when capacity may have been freed.
+    at kubelet startup, since when capacity may have been freed. Or a pod had another size on the
+    node than in the store, because the kubelet had not yet seen or reported its resize.
     """
     if isinstance(seen, ReconcileBegan):
         is_startup = seen.process.startswith(KUBELET_PREFIX) and not seen.memory.has_begun
         return is_startup and tuple(after.processes[seen.process].memory.refused)
-    holders = {seen.uid, *(each.uid for each in _occupants(before.machines[seen.node]))}
-    return not holders <= _bound_pods(before, seen.node).keys() and (seen.uid,)
+    sizes = {each.uid: each.requests for each in _occupants(before.machines[seen.node])}
+    stored = _bound_pods(before, seen.node)
+    if not {seen.uid, *sizes} <= stored.keys():
+        return (seen.uid,)
+    rejected = synced_view(before, seen.node, seen.pod).get(Pod, seen.pod)
+    if rejected is not None:
+        sizes[seen.uid] = pod_requests(_as_allocated(rejected))
+    return any(_is_smaller(stored[uid], size) for uid, size in sizes.items()) and (seen.uid,)
 
 
 @transition(

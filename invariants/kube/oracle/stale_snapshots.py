@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 
-from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests
 from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, namespace_labels
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
@@ -23,10 +23,14 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import ProcessName
 
 
+def _demands(pod: Pod) -> Hashable:
+    return pod.spec.containers, pod_requests(pod)
+
+
 def placement_facts(placed: Iterable[tuple[Pod, str]]) -> frozenset[Hashable]:
     """Return what the filters read of these pods on their nodes, and what can change."""
     return frozenset(
-        (pod.metadata.uid, node, pod.metadata.labels, is_deleting(pod), pod.spec.containers)
+        (pod.metadata.uid, node, pod.metadata.labels, is_deleting(pod), _demands(pod))
         for pod, node in placed
     )
 
@@ -55,7 +59,7 @@ def is_informed_binding(before: ControlPlane, seen: ApiEvent) -> bool:
     )
     return (
         attempt.has_default_filters
-        and pod.spec.containers == seen.obj.spec.containers
+        and _demands(pod) == _demands(seen.obj)
         and placement_facts(attempt.placed) == placement_facts(stored)
         and node_facts(attempt.nodes.values()) == node_facts(before.objects(Node.kind))
         and attempt.namespaces == namespace_labels(before.objects("Namespace"))

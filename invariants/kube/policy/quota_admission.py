@@ -117,7 +117,8 @@ def quota_admissions(
         return state
     request, is_quota = seen.request, seen.kind == ResourceQuota.kind
     is_write = isinstance(request, Create | Update | Patch)
-    kind = target_of(request)[0] if is_write and not getattr(request, "subresource", "") else ""  # type: ignore[arg-type]
+    is_charged = is_write and getattr(request, "subresource", "") in ("", "resize")
+    kind = target_of(request)[0] if is_charged else ""  # type: ignore[arg-type]
     if kind not in OBJECT_COUNTS:
         is_new = is_quota and (seen.verb != "updated" or _terms(seen.before) != _terms(seen.obj))
         if not is_new:
@@ -141,7 +142,7 @@ def quota_admissions(
 
 @always("kube", source="Resource Quotas documentation", reads=no_state, ghosts=(quota_admissions,))
 def admission_charges_what_an_object_adds(nothing: None, state: Admissions) -> Iterator[str]:
-    """A create or update is charged once to each quota in scope, by the usage that it adds.
+    """A create, update or resize is charged once to each quota in scope, by the usage that it adds.
 
     A quota on CPU or memory admits only pods whose containers all specify that resource.
     """

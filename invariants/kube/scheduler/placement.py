@@ -27,7 +27,7 @@ from wavetank.invariants.kube.oracle.filters import (
 )
 from wavetank.invariants.kube.oracle.missed_events import ends_that_were_forgotten
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
-from wavetank.invariants.kube.oracle.pods import is_terminal, total_requests
+from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests, total_requests
 from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.invariants.kube.oracle.scheduling import (
     feasible_nodes,
@@ -243,6 +243,27 @@ def changed_by_users(
     return changes if found <= changes else changes | found
 
 
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ApiEvent,),
+    only=Only(verbs=("updated",)),
+    of=(Pod.kind,),
+)
+def enlarged_pods(
+    uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the pods whose requests have grown in a resize.
+
+    The scheduler may already have given that capacity to another pod. The kubelet then defers the
+    resize or rejects the other pod (KEP-1287).
+    """
+    if seen.kind != Pod.kind or seen.verb != "updated" or seen.obj.metadata.generation < 2:
+        return uids
+    was, now = pod_requests(seen.before), pod_requests(seen.obj)
+    return uids | {seen.uid} if any(n > was.get(name, 0) for name, n in now.items()) else uids
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: Kubernetes Scheduler, PodFitsResources; Assigning Pods to "
@@ -254,6 +275,7 @@ def changed_by_users(
         bound_unawares,
         ends_that_were_forgotten,
         changed_by_users,
+        enlarged_pods,
     ),
 )
 def node_is_not_overcommitted(
@@ -266,14 +288,15 @@ def node_is_not_overcommitted(
     unawares: frozenset[str],
     forgotten: frozenset[str],
     changes: frozenset[str] = frozenset(),
+    enlarged: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """With a single scheduler, the pods that it binds to a node never request more than
     allocatable.
 
     Pods that were created with a nodeName, such as static pods, are not counted; if they use up the
     node, the kubelet rejects pods. Nor are pods that the scheduler missed after restarting against
-    a stale API server (kubernetes/kubernetes issue 59848), pods whose binding response was lost, or
-    terminal pods that a rebooted node runs again.
+    a stale API server (kubernetes/kubernetes issue 59848), pods whose binding response was lost,
+    terminal pods that a rebooted node runs again, or pods that a resize has made larger.
 
     Replicated schedulers are exempt, because a new leader does not know its predecessor's latest
     bindings. So are runs in which a node's allocatable changes.
@@ -293,7 +316,7 @@ def node_is_not_overcommitted(
             pod
             for pod in bound_pods
             if not is_terminal(pod)
-            and pod.metadata.uid not in by_hand | missed | unawares | forgotten
+            and pod.metadata.uid not in by_hand | missed | unawares | forgotten | enlarged
         )
         for resource, amount in sorted(total.items()):
             allocatable = node.status.allocatable.get(resource, 0)
@@ -443,6 +466,7 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
         unlabelled_on_the_way,
         placed_by_hand,
         changed_by_users,
+        enlarged_pods,
     ),
 )
 def what_is_bound_is_a_placement(
@@ -452,12 +476,13 @@ def what_is_bound_is_a_placement(
     unlabelled: frozenset[str] = frozenset(),
     by_hand: frozenset[str] = frozenset(),
     changes: frozenset[str] = frozenset(),
+    enlarged: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """The bound pods can all be placed together: z3 finds an assignment that meets their
     constraints.
 
     A pod whose labels were removed and then restored is exempt, because it may have been placed
-    without them. So is a pod that was created with a nodeName. A pending resize does not count.
+    without them. So is a pod that was created with a nodeName, or that a resize has made larger.
     """
     if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
         return  # each scheduler knows only its own bindings
@@ -473,7 +498,7 @@ def what_is_bound_is_a_placement(
         if pod.spec.node_name in names
         and not is_terminal(pod)
         and not _is_older_than_its_node(plane, pod)
-        and pod.metadata.uid not in unawares | missed | by_hand
+        and pod.metadata.uid not in unawares | missed | by_hand | enlarged
         and not (pod.metadata.uid in unlabelled and pod.metadata.labels)
     ]
     answer = _place_afresh(*nodes, *bound)

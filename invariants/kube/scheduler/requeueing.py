@@ -13,7 +13,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
-from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
+from wavetank.invariants.kube.oracle.pods import is_active, is_terminal, pod_requests
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, needs_scheduling
 from wavetank.invariants.kube.oracle.scheduling_cycle import (
     MAX_CHECKED_NODES,
@@ -198,6 +198,8 @@ def _changes_nothing(event: WatchEvent) -> bool:
         return False
     if event.kind == Node.kind:
         return bool(was.status.allocatable == now.status.allocatable)
+    if pod_requests(was) != pod_requests(now):
+        return False  # the kubelet reports on a resize (``extractPodScaleDown``)
     is_same_nomination = was.status.nominated_node_name == now.status.nominated_node_name
     return is_same_nomination and not is_terminal(now)
 
