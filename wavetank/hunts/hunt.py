@@ -180,7 +180,7 @@ class HuntOptions:
     - ``shrinks``: if False, counterexamples are left as found.
     - ``on_run``: called with each run.
     - ``keeps_config``: shrinking does not change the configuration, because the user chose it.
-    - ``scenarios``: search scenarios on generated clusters, in addition to the walks or the machine.
+    - ``scenarios``: search scenarios on generated clusters, between the walks or machine runs.
     - ``coverage``: record the conditions of the model that the hunt reaches.
     """
 
