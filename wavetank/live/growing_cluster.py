@@ -20,6 +20,7 @@ from aetcd.rpc import rpc_pb2_grpc as stubs
 from wavetank.live.maintenance import fetch_status
 from wavetank.live.members import Member
 from wavetank.live.proxy import NetworkProxy
+from wavetank.real_etcd.server import etcd_command, local_url
 from wavetank.support.processes import free_ports
 
 NUMBERS = (1, 2, 3, 4, 5)
@@ -50,22 +51,20 @@ class GrowingCluster:
         self.members = {number: self._member(binary, number) for number in NUMBERS}
 
     def _peer_url(self, number: int) -> str:
-        return f"http://127.0.0.1:{self._ports[number][2]}"
+        return local_url(self._ports[number][2])
 
     def _member(self, binary: Path, number: int) -> Member:
         client, peer, _ = self._ports[number]
         known = NUMBERS[: max(number, FIRST_SIZE)]
-        command = [
-            str(binary),
-            f"--name=m{number}",
-            f"--data-dir={self.data_dir(number)}",
-            f"--listen-client-urls=http://127.0.0.1:{client}",
-            f"--advertise-client-urls=http://127.0.0.1:{client}",
-            f"--listen-peer-urls=http://127.0.0.1:{peer}",
-            f"--initial-advertise-peer-urls={self._peer_url(number)}",
-            "--initial-cluster=" + ",".join(f"m{each}={self._peer_url(each)}" for each in known),
-            f"--initial-cluster-state={'new' if number <= FIRST_SIZE else 'existing'}",
-        ]
+        command = etcd_command(
+            binary,
+            f"m{number}",
+            self.data_dir(number),
+            client_url=local_url(client),
+            peer_url=local_url(peer),
+            cluster={f"m{each}": self._peer_url(each) for each in known},
+            state="new" if number <= FIRST_SIZE else "existing",
+        )
         return Member(f"m{number}", command, f"127.0.0.1:{client}", self.folder / f"m{number}.log")
 
     @property

@@ -8,11 +8,19 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from wavetank.live.proxy import NetworkProxy
-from wavetank.real_etcd.server import START_TIMEOUT
+from wavetank.real_etcd.server import START_TIMEOUT, etcd_command, local_url
 from wavetank.support.processes import Process, free_ports
 from wavetank.support.watchdog import watched_folder
 
 NAMES = ("m1", "m2", "m3")
+
+OPTIONS = (
+    "--heartbeat-interval=50",
+    "--election-timeout=500",
+    "--snapshot-count=500",
+    "--experimental-watch-progress-notify-interval=1s",
+    "--log-level=warn",
+)
 
 
 class Member:
@@ -68,27 +76,21 @@ def run_three_members(binary: Path, links: NetworkProxy) -> Iterator[tuple[Membe
         folder = stack.enter_context(watched_folder("wavetank-live-"))
         ports = free_ports(4 * len(NAMES))
         rows = [tuple(ports[at : at + 4]) for at in range(0, len(ports), 4)]
-        urls = {name: f"http://127.0.0.1:{row[1]}" for name, row in zip(NAMES, rows, strict=True)}
-        initial_cluster = ",".join(f"{name}={url}" for name, url in urls.items())
+        urls = {name: local_url(row[1]) for name, row in zip(NAMES, rows, strict=True)}
         routes: dict[int, tuple[str, int]] = {}
         members = []
         for name, (peer, peer_link, client, client_link) in zip(NAMES, rows, strict=True):
             routes[peer_link], routes[client_link] = (name, peer), (name, client)
-            command = [
-                str(binary),
-                f"--name={name}",
-                f"--data-dir={folder}/{name}",
-                f"--listen-peer-urls=http://127.0.0.1:{peer}",
-                f"--initial-advertise-peer-urls={urls[name]}",
-                f"--listen-client-urls=http://127.0.0.1:{client}",
-                f"--advertise-client-urls=http://127.0.0.1:{client_link}",
-                f"--initial-cluster={initial_cluster}",
-                "--heartbeat-interval=50",
-                "--election-timeout=500",
-                "--snapshot-count=500",
-                "--experimental-watch-progress-notify-interval=1s",
-                "--log-level=warn",
-            ]
+            command = etcd_command(
+                binary,
+                name,
+                folder / name,
+                client_url=local_url(client),
+                peer_url=local_url(peer),
+                cluster=urls,
+                advertised_client_url=local_url(client_link),
+                options=OPTIONS,
+            )
             member = Member(name, command, f"127.0.0.1:{client_link}", folder / f"{name}.log")
             members.append(member)
         stack.enter_context(links.open(routes))

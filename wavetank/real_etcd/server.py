@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import shutil
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Literal
 
 from attrs import frozen
 
@@ -79,6 +80,42 @@ def _make_executable(binary: Path) -> str:
     return str(binary)
 
 
+def local_url(port: int) -> str:
+    """Return the URL of a port on 127.0.0.1."""
+    return f"http://127.0.0.1:{port}"
+
+
+def etcd_command(
+    binary: Path,
+    name: str,
+    data_dir: Path | str,
+    *,
+    client_url: str,
+    peer_url: str,
+    cluster: Mapping[str, str],
+    advertised_client_url: str | None = None,
+    state: Literal["new", "existing"] | None = None,
+    options: Sequence[str] = (),
+) -> list[str]:
+    """Return the command line of a member that listens on ``client_url`` and ``peer_url``.
+
+    ``cluster`` has the advertised peer URL of each member by name, including this one. Advertised
+    URLs differ from those that the member listens on if a proxy is in between.
+    """
+    return [
+        str(binary),
+        f"--name={name}",
+        f"--data-dir={data_dir}",
+        f"--listen-client-urls={client_url}",
+        f"--advertise-client-urls={advertised_client_url or client_url}",
+        f"--listen-peer-urls={peer_url}",
+        f"--initial-advertise-peer-urls={cluster[name]}",
+        "--initial-cluster=" + ",".join(f"{each}={url}" for each, url in cluster.items()),
+        *([f"--initial-cluster-state={state}"] if state else []),
+        *options,
+    ]
+
+
 @contextmanager
 def run_etcd(
     binary: Path, *options: str, joins: tuple[int, Mapping[int, str]] | None = None
@@ -91,20 +128,18 @@ def run_etcd(
     version = version_of(binary)
     with tempfile.TemporaryDirectory(prefix="wavetank-etcd-") as folder:
         client, peer = free_ports(2)
-        number, urls = joins or (1, {1: f"http://127.0.0.1:{peer}"})
-        command = [
-            str(binary),
-            f"--name=m{number}",
-            f"--data-dir={folder}/data",
-            f"--listen-client-urls=http://127.0.0.1:{client}",
-            f"--advertise-client-urls=http://127.0.0.1:{client}",
-            f"--listen-peer-urls={urls[number]}",
-            f"--initial-advertise-peer-urls={urls[number]}",
-            "--initial-cluster=" + ",".join(f"m{each}={url}" for each, url in urls.items()),
-            f"--initial-cluster-state={'existing' if joins else 'new'}",
-            "--log-level=warn",  # etcd reports an invalid configuration as a warning
-            *options,
-        ]
+        number, urls = joins or (1, {1: local_url(peer)})
+        command = etcd_command(
+            binary,
+            f"m{number}",
+            f"{folder}/data",
+            client_url=local_url(client),
+            peer_url=urls[number],
+            cluster={f"m{each}": url for each, url in urls.items()},
+            state="existing" if joins else "new",
+            # etcd reports an invalid configuration as a warning.
+            options=("--log-level=warn", *options),
+        )
         with Process("etcd", command, Path(folder, "log")) as process:
             process.wait_until(lambda: is_listening(client), START_TIMEOUT, interval=0.02)
             yield RealEtcd(f"127.0.0.1:{client}", version, urls[number], binary)
