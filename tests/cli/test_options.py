@@ -195,6 +195,15 @@ def test_linearizable_counts_the_search_for_a_conflict(folder, monkeypatch, caps
     assert capsys.readouterr().out == "h.log: not linearizable (2 operations, 0.000 s)\n"
 
 
+@pytest.mark.parametrize("options", [[], ["--quiet"]])
+def test_linearizable_warns_of_an_empty_history_unless_quiet(folder, capsys, options):
+    (folder / "empty.log").touch()
+    (folder / "h.log").write_text("INFO jepsen.util - 0 :invoke :write 1\n")
+    assert main(["linearizable", ".", *options]) == 0
+    warning = "warning: empty.log: skipped, because it is empty\n"
+    assert capsys.readouterr().err == ("" if options else warning)
+
+
 @pytest.mark.skipif(not shutil.which("bash"), reason="needs bash")
 def test_bash_completes_commands_options_and_names(folder, capsys):
     assert main(["completion", "bash"]) == 0

@@ -18,7 +18,7 @@ from wavetank.cli.options import (
     add_timeout_option,
     positive_int,
 )
-from wavetank.cli.terminal import is_quiet, print_line, print_result, print_stderr
+from wavetank.cli.terminal import is_quiet, print_line, print_result
 from wavetank.histories.jepsen import (
     History,
     describe_operation,
@@ -36,6 +36,7 @@ from wavetank.invariants.histories.specifications import REGISTER_SPEC
 from wavetank.invariants.plurals import format_count
 from wavetank.support.deadlines import time_limit
 from wavetank.support.errors import BadInput
+from wavetank.support.input_warnings import report_warning
 
 EPILOG = """\
 examples:
@@ -190,7 +191,7 @@ def _find_history_files(path: Path) -> Iterator[Path]:
     if len(empty) == len(found):
         raise BadInput(f"{path}: no histories found; expected files *{' or *'.join(SUFFIXES)}")
     for each in empty:
-        print_stderr(f"warning: {each}: skipped, because it is empty")
+        report_warning(f"{each}: skipped, because it is empty")
     yield from (each for each in found if each not in empty)
 
 
