@@ -388,9 +388,15 @@ class OperatorHunt:
             for smaller in self._shrink(plan, name, symptoms):
                 plan, outcome = smaller
         finally:
-            trace = attach_plan(outcome.tank.trace(name), plan, self.runner.name)
-            found.append(OperatorCounterexample(plan, outcome, trace))
+            found.append(self._counterexample(plan, outcome, name))
         return plan, outcome
+
+    def _counterexample(
+        self, plan: OperatorPlan, outcome: OperatorRun, name: str
+    ) -> OperatorCounterexample:
+        """Return the run's violation of an invariant, with a trace that carries its plan."""
+        trace = attach_plan(outcome.tank.trace(name), plan, self.runner.name)
+        return OperatorCounterexample(plan, outcome, trace)
 
     def _shrink(
         self, plan: OperatorPlan, name: str, symptoms: set[str]

@@ -19,7 +19,7 @@ from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.hunt import OperatorCounterexample, OperatorHunt
 from wavetank.operators.interface import OperatorRun
 from wavetank.operators.oracle import Oracle
-from wavetank.operators.plan import OperatorPlan, attach_plan
+from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.process.runner import ProcessRunner
 from wavetank.operators.process.simulation import Waiting
 from wavetank.operators.shrinking import symptoms_of
@@ -242,6 +242,5 @@ class ProcessHunt(OperatorHunt):
                     plan, outcome = each, again
                     break
         finally:
-            trace = attach_plan(outcome.tank.trace(name), plan, self.runner.name)
-            found.append(OperatorCounterexample(plan, outcome, trace))
+            found.append(self._counterexample(plan, outcome, name))
         return plan, outcome
