@@ -106,6 +106,22 @@ def test_an_interrupt_while_shrinking_keeps_what_was_found() -> None:
     assert replay(trace).outcome == "same"
 
 
+def test_a_second_interrupt_keeps_the_counterexample_as_it_was_found(monkeypatch) -> None:
+    def interrupt(*arguments):
+        raise KeyboardInterrupt
+
+    def on_progress(progress: HuntProgress) -> None:
+        if progress.doing.startswith("shrinking"):
+            monkeypatch.setattr("wavetank.hunts.hunt.build_trace", interrupt)
+            interrupt()
+
+    result = HuntRequest.of(defect="R3", seed=0, budget="20000").carry_out(1, on_progress)
+    assert result.interrupted and not result.is_missed
+    (trace,) = result.traces
+    assert result.long == (trace.invariant,)
+    assert replay(trace).outcome == "same"
+
+
 def test_what_has_broken_is_not_asked_again_and_the_others_get_their_turn() -> None:
     defect = defect_named("R3")
     layer = layer_named("raft")

@@ -432,12 +432,32 @@ class _Hunt:
             self._tell()
 
     def _keep(self, run: Run[Any], *, polished: bool) -> None:
+        """Add a violation to the causes: shrunk, or as found if an interrupt aborts that."""
         if self.found_after is None:
             self.found_after = (self.steps, self.seconds)
-        hangs = run.findings[0].invariant is NO_STEP_HANGS
+        invariant, raw = run.findings[0].invariant, None
+        hangs = invariant is NO_STEP_HANGS
         driver = "random walk" if self.ground.driver == WALK else self.ground.driver
-        if self.ground.shrinks and not hangs:
-            self._tell(found=build_trace(run, self.defect, driver, self.seed), is_raw=True)
+        with hang_watchdog(KNOWN_HANG_TIMEOUT if hangs else HANG_TIMEOUT):
+            try:
+                if self.ground.shrinks and not hangs:
+                    raw = build_trace(run, self.defect, driver, self.seed)
+                    self._tell(found=raw, is_raw=True)
+                best = self._shrink(run, polished=polished, hangs=hangs)
+                trace = build_trace(best, self.defect, driver, self.seed)
+            except KeyboardInterrupt:
+                self.interrupted = True
+                if invariant.name not in self.long:
+                    self.long.append(invariant.name)
+                trace = raw or build_trace(run, self.defect, driver, self.seed)
+        named = zip(self.ground.names, self.ground.variants, strict=False)
+        variant = next((name for name, config in named if config is run.config), "")
+        self.causes = group_by_cause((*self.causes, Cause(trace, variant)))
+        if self.causes[-1].trace is trace:
+            self._tell(found=trace)
+
+    def _shrink(self, run: Run[Any], *, polished: bool, hangs: bool) -> Run[Any]:
+        """Return the simplest run with the same violation that is found in the time left."""
         until = max(self.budget.seconds or inf, self.seconds + MIN_SHRINK_SECONDS)
         if hangs:
             until = min(until, self.seconds + MAX_HANG_SHRINK_SECONDS)
@@ -448,30 +468,24 @@ class _Hunt:
         def shrinking(length: int) -> None:
             self._tell(doing=f"shrinking to {format_count(length, 'step')}")
 
-        with hang_watchdog(KNOWN_HANG_TIMEOUT if hangs else HANG_TIMEOUT):
-            simple = run
-            if self.scenarios is not None and not hangs:
-                try:
-                    simple = self.scenarios.simplified(run, enough)
-                except KeyboardInterrupt:
-                    self.interrupted, until = True, 0
-            polished = polished and simple is run
-            shrunk = shrink(simple, on_progress=shrinking, enough=enough)
-            best, self.interrupted = shrunk.run, self.interrupted or shrunk.interrupted
-            if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
-                self.long.append(best.findings[0].invariant.name)
-            elif not hangs:  # these passes would hang for seconds again
-                best = self._polish(best, shrinking, enough) if polished else best
-                until = max(until, self.seconds + MIN_CANONICALIZE_SECONDS)
-                if not self.interrupted and not self.ground.keeps_config:
-                    shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
-                    best, self.interrupted = shrunk.run, shrunk.interrupted
-            trace = build_trace(best, self.defect, driver, self.seed)
-        named = zip(self.ground.names, self.ground.variants, strict=False)
-        variant = next((name for name, config in named if config is run.config), "")
-        self.causes = group_by_cause((*self.causes, Cause(trace, variant)))
-        if self.causes[-1].trace is trace:
-            self._tell(found=trace)
+        simple = run
+        if self.scenarios is not None and not hangs:
+            try:
+                simple = self.scenarios.simplified(run, enough)
+            except KeyboardInterrupt:
+                self.interrupted, until = True, 0
+        polished = polished and simple is run
+        shrunk = shrink(simple, on_progress=shrinking, enough=enough)
+        best, self.interrupted = shrunk.run, self.interrupted or shrunk.interrupted
+        if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
+            self.long.append(best.findings[0].invariant.name)
+        elif not hangs:  # these passes would hang for seconds again
+            best = self._polish(best, shrinking, enough) if polished else best
+            until = max(until, self.seconds + MIN_CANONICALIZE_SECONDS)
+            if not self.interrupted and not self.ground.keeps_config:
+                shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
+                best, self.interrupted = shrunk.run, shrunk.interrupted
+        return best
 
     def _polish(
         self, best: Run[Any], shrinking: Callable[[int], None], enough: Callable[[], bool]
