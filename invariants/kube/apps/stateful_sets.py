@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.ownership import (
     has_orphans,
     selected_dependents,
 )
-from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
+from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_active, is_ready
 from wavetank.invariants.kube.oracle.set_syncs import may_own
 from wavetank.invariants.kube.oracle.stateful_sets import (
     POD_NAME_LABEL,
@@ -183,11 +183,10 @@ def stateful_pods_are_replaced_from_the_top(
             f"{spec.start + update.partition} up"
         )
     version = "controller-revision-hash"
-    for other, other_pod in pods.items():
+    for other_pod in selected_dependents(seen.view, owner, Pod):
+        other = ordinal_in(other_pod.metadata.name)
         same = other_pod.metadata.labels.get(version) == pod.metadata.labels.get(version)
-        manager = controller_of(other_pod)
-        is_ours = manager is None or manager.uid == owner.metadata.uid
-        stays = is_ours and other not in gone and not is_deleting(other_pod)
+        stays = may_own(owner, other_pod) and other not in gone and is_active(other_pod)
         if other in wanted and other > number and same and stays:
             yield (
                 f"{seen.sentence()}, but pod {other_pod.metadata.name} has a higher ordinal and "
