@@ -25,6 +25,7 @@ from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.set_syncs import (
     DAEMON_SET_CONTROLLER,
+    REVISION,
     Sync,
     Syncs,
     finished_sync,
@@ -35,13 +36,14 @@ from wavetank.invariants.kube.oracle.set_syncs import (
     running_syncs,
     update_hash,
 )
+from wavetank.invariants.topics import Only
 from wavetank.model.api.affinity import Affinity, NodeAffinity
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
-from wavetank.model.apiserver.requests import Create, Delete
-from wavetank.model.client.observed import Asked, Notified, ReconcileRan
+from wavetank.model.apiserver.requests import Create, Delete, Update
+from wavetank.model.client.observed import Asked, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -310,6 +312,13 @@ def _find_undone_updates(
             return
 
 
+def _has_written_only_revisions(sync: Sync) -> bool:
+    """Return whether the sync has written a revision, and has neither created nor deleted a pod."""
+    if sync.keys(Create, Pod.kind) or sync.keys(Delete, Pod.kind):
+        return False
+    return bool(sync.keys(Create, REVISION) or sync.keys(Update, REVISION))
+
+
 def _may_back_off(nodes: _Nodes, pod: Pod) -> bool:
     return pod.status.phase == "Failed" and bool(nodes.ranges.get(target_node(pod), (0, 0))[1])
 
@@ -340,20 +349,45 @@ def deleted_failed_daemons(
     return failures.set(place, (seen.view.now, 1 if is_reset else count + 1))
 
 
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ReconcileBegan, Notified),
+    by=(DAEMON_SET_CONTROLLER,),
+    only=Only(streams=(Pod.kind,)),
+)
+def daemon_sets_with_new_pods(
+    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the owners of the pods that reached the cache since the last sync began."""
+    if not seen.process.startswith(DAEMON_SET_CONTROLLER):
+        return uids
+    if isinstance(seen, ReconcileBegan):
+        return frozenset() if uids else uids
+    pods = (each.obj for each in seen.events if each.kind == Pod.kind and each.old is None)
+    added = {owner.uid for owner in map(controller_of, pods) if owner}
+    return uids if added <= uids else uids | added
+
+
 @history(
     "kube",
     source="DaemonSet documentation; API reference: RollingUpdateDaemonSet; failedPodsBackoff",
     sees=(ReconcileRan,),
     by=(DAEMON_SET_CONTROLLER,),
-    ghosts=(running_syncs, deleted_failed_daemons),
+    ghosts=(running_syncs, deleted_failed_daemons, daemon_sets_with_new_pods),
 )
 def a_daemon_set_sync_does_what_is_due(
-    nothing: None, seen: ReconcileRan, syncs: Syncs, failures: Failures | None
+    nothing: None,
+    seen: ReconcileRan,
+    syncs: Syncs,
+    failures: Failures | None,
+    overtaken: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A sync without pending expectations or failed requests creates and deletes all that it may.
 
     A rolling update uses all of maxUnavailable or maxSurge, and replaces unavailable pods at once.
     The nth failed pod on a node waits for at most 2^(n-2) seconds, and the sync is requeued for it.
+    If a new pod reaches the cache while a revision is being written, the next sync does the work.
     """
     sync = finished_sync(seen, syncs)
     if sync is None:
@@ -361,6 +395,8 @@ def a_daemon_set_sync_does_what_is_due(
     if _has_pending_expectations(sync.memory, sync):
         if not sync.answers and not 0 < (seen.requeue_after or 0) <= EXPECTATIONS_TIMEOUT + 1:
             yield f"{seen.sentence()}, but sets no timer for the expiry of its expectations"
+        return
+    if sync.owner.metadata.uid in overtaken and _has_written_only_revisions(sync):
         return
     for action in _find_undone(sync):
         yield f"{seen.sentence()}, but does not {action}"

@@ -28,7 +28,7 @@ from wavetank.model.client.asks import (
 )
 from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.view import View
-from wavetank.model.controllers.adoption import claim, keys_for_orphan
+from wavetank.model.controllers.adoption import claim, keys_for_orphan, orphans_of
 from wavetank.model.controllers.daemon_set.nodes import new_pod, node_for, should_run
 from wavetank.model.controllers.daemon_set.placing import Plan, by_node, to_place, to_update
 from wavetank.model.controllers.daemon_set.status import status_of
@@ -94,7 +94,9 @@ def reconcile(view: View, key: str) -> Reconciling:
         failed = yield from _carry_out(owner, plan, hashed, view.now)
         rolls = owner.spec.update_strategy.type == "RollingUpdate"
         if failed is None and rolls and (yield from _may_sync(owner, view.now)):
+            placed = plan.nodes  # ``pods`` lacks their new pods; the real controller lists again
             plan = to_update(owner, nodes, pods, hashed, view.now)
+            plan = evolve(plan, nodes=tuple(node for node in plan.nodes if node not in placed))
             failed = yield from _carry_out(owner, plan, hashed, view.now)
     in_use = {pod.metadata.labels.get(HASH) for pod in claimed}
     live = [each.metadata.name for each in versions.every if each.metadata.labels[HASH] in in_use]
@@ -130,8 +132,10 @@ def _has_missed_pods(view: View, owner: DaemonSet, versions: Versions) -> Progra
     That pod has met an expectation, but ``view`` lacks it. Its event has enqueued the owner again.
     The real controller lists pods only after it has checked its expectations.
     """
-    if all(view.get(each.kind, key_of(each)) == each for each in versions.every):
-        return False
+    owned = view.managed_by(ControllerRevision, owner.metadata.uid)
+    cached = (*owned, *orphans_of(view, owner, owner.spec.selector, ControllerRevision))
+    if sorted(cached, key=key_of) == sorted(versions.every, key=key_of):
+        return False  # no request has been sent
     current: View = yield Look()
     pods = current.managed_by(Pod, owner.metadata.uid)
     return any(view.get(Pod, key_of(pod)) is None for pod in pods)
