@@ -53,6 +53,9 @@ AVAILABLE, BOUND, RELEASED = "Available", "Bound", "Released"
 WAITS_FOR_CONSUMER, NO_VOLUME = "waiting for the first consumer", "no matching PersistentVolume"
 """The notes of a reconcile that leaves a claim unbound."""
 
+RESYNC_PERIOD = 15
+"""Seconds between two syncs of an object without an event (``--pvclaimbinder-sync-period``)."""
+
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
@@ -69,7 +72,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     candidates = volumes_for(claim, storage_class, view.list(PersistentVolume), None)
     node = None
     if waits_for_a_pod(storage_class) and not named and key not in dict(map(claimant, candidates)):
-        selected = claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
+        selected = _selected_node(view, claim)
         if not selected:
             return Reconciled(note=WAITS_FOR_CONSUMER)
         node = view.get(Node, selected)
@@ -102,7 +105,8 @@ def reconcile(view: View, key: str) -> Reconciling:
 def _release(view: View, name: str) -> Reconciling:
     """Update a volume's phase; once its claim is deleted, delete or retain the volume.
 
-    A missing claim is confirmed with the API server, because the cache may not contain it yet.
+    A missing claim is confirmed with the API server, because the cache may not contain it yet. No
+    event need follow the deletion of such a claim, so its volume is resynced.
     """
     volume = view.get(PersistentVolume, name)
     if volume is None:
@@ -119,6 +123,8 @@ def _release(view: View, name: str) -> Reconciling:
         response = yield view.update_status(evolve(volume, status=VolumeStatus(phase)))
     elif (phase, policy) == (RELEASED, "Delete"):
         response = yield view.delete(volume)
+    elif phase == BOUND and not _has_uid(view.get(PersistentVolumeClaim, key), uid):
+        return Reconciled(RESYNC_PERIOD)
     else:
         return Reconciled()
     return None if response.ok else try_again(response.reason)
@@ -126,6 +132,11 @@ def _release(view: View, name: str) -> Reconciling:
 
 def _has_uid(claim: PersistentVolumeClaim | None, uid: str) -> bool:
     return claim is not None and claim.metadata.uid == uid
+
+
+def _selected_node(view: View, claim: PersistentVolumeClaim) -> str:
+    """Return the node that the claim's volume must be reachable from, or ""."""
+    return claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
 
 
 def _node_of_its_pod(view: View, claim: PersistentVolumeClaim) -> str:
@@ -171,14 +182,27 @@ def told_of(volume: PersistentVolume) -> Rest:
     return Rest({"accessModes": modes_of(volume), "capacity": FrozenMap(sizes)})
 
 
+def _claims_waiting_on(view: View, event: WatchEvent) -> tuple[str, ...]:
+    """Return the unbound claims of a node that is relabelled or deleted.
+
+    The real controller has no node handler, and finds them in its next resync.
+    """
+    is_relabelled = event.old is not None and event.old.metadata.labels != event.obj.metadata.labels
+    if event.type != "DELETED" and not is_relabelled:
+        return ()
+    unbound = (claim for claim in view.list(PersistentVolumeClaim) if claim.status.phase != BOUND)
+    return tuple(key_of(claim) for claim in unbound if _selected_node(view, claim) == event.key)
+
+
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Pod.kind:
-        return tuple(claims_of(event.obj)) if event.obj.spec.node_name else ()
+        pods = (pod for pod in (event.obj, event.old) if pod and pod.spec.node_name)
+        return tuple(key for pod in pods for key in claims_of(pod))
     if event.kind == PersistentVolumeClaim.kind:
         own = (key_of(e) for e in view.list(PersistentVolume) if claimant(e)[0] == event.key)
         return (event.key, *own)
     if event.kind == Node.kind:
-        return ()
+        return _claims_waiting_on(view, event)
     waiting = tuple(
         key_of(claim) for claim in view.list(PersistentVolumeClaim) if claim.status.phase != BOUND
     )

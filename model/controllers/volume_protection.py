@@ -62,7 +62,10 @@ def _held(view: View, obj: KubeObject, is_used: bool) -> Reconciling:
 
 
 def _claims(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return (event.key,) if event.kind == PersistentVolumeClaim.kind else tuple(claims_of(event.obj))
+    """Return the claims to enqueue. After a relist, ``old`` may be another pod of the same name."""
+    if event.kind == PersistentVolumeClaim.kind:
+        return (event.key,)
+    return tuple(key for pod in (event.obj, event.old) if pod for key in claims_of(pod))
 
 
 CLAIM_PROTECTION = Controller(

@@ -103,7 +103,6 @@ _WITHOUT_SOME_HANDLERS = frozenset(
         "daemonset",
         "deployment",
         "endpointslice",
-        "persistentvolume-binder",
         "statefulset",
     )
 )
@@ -121,8 +120,6 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
       DaemonSet has adopted it (``deleteHistory``).
     - EndpointSlice: a node event enqueues only the Services whose topology hints are overloaded
       (``endpointslice_controller.go``).
-    - PersistentVolume binder: it has no node handler (``pv_controller_base.go``). The real one
-      makes up for that with a periodic resync of all claims, whose absence is a limit of the model.
     - CronJob: a Job event enqueues only the Job's controller (``cronjob_controllerv2.go``).
     """
     obj, old = event.obj, event.old
@@ -140,12 +137,7 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
             return event.type == "DELETED" and (
                 is_foreign or not _has_cached_owner(plane, name, revision, "DaemonSet")
             )
-        case (
-            "daemonset-controller"
-            | "endpointslice-controller"
-            | "persistentvolume-binder-controller",
-            "Node",
-        ):
+        case "daemonset-controller" | "endpointslice-controller", "Node":
             if event.type != "MODIFIED":
                 return True
             return bool(obj.spec != old.spec or obj.metadata.labels != old.metadata.labels)

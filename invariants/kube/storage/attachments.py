@@ -164,13 +164,29 @@ def _is_single_node(volume: Any) -> bool:
     return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes)
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(VOLUME,))
+def formerly_shared_volumes(
+    names: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The volumes that allowed several nodes until they were edited or deleted.
+
+    Access modes are checked only before an attachment, so existing attachments remain.
+    """
+    if seen.kind != VOLUME or seen.before is None or _is_single_node(seen.before):
+        return names
+    return names | {seen.key} if seen.verb == "deleted" or _is_single_node(seen.obj) else names
+
+
 @always(
     "kube",
     source="attach_detach_controller.go: single-node volumes",
     when=stored,
     needs=has_volume_binder,
+    ghosts=(formerly_shared_volumes,),
 )
-def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
+def a_volume_of_one_node_is_attached_once(
+    plane: ControlPlane, shared: frozenset[str] = frozenset()
+) -> Iterator[str]:
     """A single-node volume is in the volumesAttached status of at most one node."""
     if not has_volume_binder(plane):
         return
@@ -179,7 +195,7 @@ def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
         for each in node.status.rest.get("volumesAttached") or ():
             nodes_by_volume.setdefault(each["name"], []).append(node.metadata.name)
     for name, nodes in nodes_by_volume.items():
-        volume = plane.object(VOLUME, name) if len(nodes) > 1 else None
+        volume = plane.object(VOLUME, name) if len(nodes) > 1 and name not in shared else None
         if volume is not None and _is_single_node(volume):
             yield (
                 f"single-node volume {name} is attached to nodes {' and '.join(nodes)} at the "
@@ -204,8 +220,11 @@ def detached_while_mounted(
     when=machines,
     anomaly="H13",
     unless=detached_while_mounted,
+    ghosts=(formerly_shared_volumes,),
 )
-def one_node_writes_a_volume(plane: ControlPlane) -> Iterator[str]:
+def one_node_writes_a_volume(
+    plane: ControlPlane, shared: frozenset[str] = frozenset()
+) -> Iterator[str]:
     """Containers on two nodes never use the same single-node volume at the same time."""
     if not has_volume_binder(plane):
         return
@@ -216,7 +235,7 @@ def one_node_writes_a_volume(plane: ControlPlane) -> Iterator[str]:
                 for name in sandbox.volumes:
                     users_by_volume.setdefault(name, []).append((node, sandbox.key))
     for name, users in users_by_volume.items():
-        if len({node for node, _ in users}) < 2:
+        if len({node for node, _ in users}) < 2 or name in shared:
             continue
         volume = plane.object(VOLUME, name)
         if volume is None or _is_single_node(volume):

@@ -49,6 +49,11 @@ def _claim_uid(volume: PersistentVolume) -> str:
     return claim_reference(volume)[1]
 
 
+def _has_claim(volume: PersistentVolume, claims: Iterable[Any]) -> bool:
+    """Return whether the volume's claimRef has both the name and the UID of one of the claims."""
+    return claim_reference(volume) in ((key_of(each), each.metadata.uid) for each in claims)
+
+
 def _is_released(volume: PersistentVolume | None) -> bool:
     return volume is not None and volume.status.phase == "Released"
 
@@ -68,10 +73,8 @@ def lost_volumes(
     """
     if seen.kind != PersistentVolume.kind or seen.by == BINDER:
         return lost
-    if seen.verb == "updated" and (uid := _claim_uid(seen.before)) not in (
-        "",
-        _claim_uid(seen.obj),
-    ):
+    uid = _claim_uid(seen.before) if seen.verb == "updated" else ""
+    if uid and claim_reference(seen.before) != claim_reference(seen.obj):
         return lost | {(seen.key, uid)}
     is_deleted = seen.verb == "deleted" or is_deleting(seen.obj)
     return lost | {(seen.key, _claim_uid(seen.obj))} if is_deleted else lost
@@ -277,11 +280,22 @@ def a_volume_in_use_is_kept(nothing: None, seen: Asked) -> Generator[str, None, 
     volume = seen.view.get(PersistentVolume, request.key)
     if volume is None:
         return
-    uids = {each.metadata.uid for each in seen.view.list(PersistentVolumeClaim)}
-    if _claim_uid(volume) in uids:
+    if _has_claim(volume, seen.view.list(PersistentVolumeClaim)):
         yield f"{seen.sentence()}, although its PersistentVolumeClaim still exists"
     if volume.spec.rest.get("persistentVolumeReclaimPolicy") != "Delete":
         yield f"{seen.sentence()}, although its reclaim policy is not Delete"
+
+
+def _is_due_for_provisioning(storage: StorageObjects, claim: Any, node: Node | None) -> bool:
+    """Return whether the claim's class must create a volume for it.
+
+    That volume is named after the claim's UID. If it is deleted before the claim is bound, it keeps
+    that name for as long as it is terminating, and cannot be bound.
+    """
+    earlier = storage.volumes.get(f"pvc-{claim.metadata.uid}")
+    if earlier is not None and is_deleting(earlier):
+        return False
+    return storage.can_provision(claim, node) and "selector" not in claim.spec.rest
 
 
 @eventually("kube", source=f"{DOCS}, lifecycle", within=rounds_to_converge, ghosts=(lost_volumes,))
@@ -298,8 +312,8 @@ def volumes_find_their_places(
         return
     pods = tuple(plane.objects(Pod.kind))
     storage = StorageObjects.of(plane)
-    claims = {claim.metadata.uid: claim for claim in storage.claims.values()}
-    for claim in claims.values():
+    claims = storage.claims.values()
+    for claim in claims:
         if claim.status.phase == "Bound" or is_deleting(claim) or _is_lost(claim, lost):
             continue
         node = None
@@ -310,7 +324,7 @@ def volumes_find_their_places(
         state = f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}"
         if node is None and storage.candidates(claim):
             yield f"{state}, although a matching PersistentVolume is available"
-        elif storage.can_provision(claim, node) and "selector" not in claim.spec.rest:
+        elif _is_due_for_provisioning(storage, claim, node):
             yield (
                 f"{state}, although StorageClass {storage.class_name(claim)} should provision a "
                 "volume for it"
@@ -324,7 +338,7 @@ def volumes_find_their_places(
         if not uid:
             if volume.status.phase != "Available":
                 yield f"PersistentVolume {name} has no claim, but is {volume.status.phase}"
-        elif uid in claims:
+        elif _has_claim(volume, claims):
             if volume.status.phase != "Bound":
                 yield (
                     f"PersistentVolume {name} has a claim, but its phase is "

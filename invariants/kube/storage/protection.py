@@ -12,9 +12,12 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.claims import CLAIM, VOLUME
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import claim_keys
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -66,15 +69,44 @@ def storage_in_use_keeps_its_finalizer(
             yield f"{seen.sentence()}: it is no longer protected, although it is still needed"
 
 
-@eventually("kube", source=DOCS, within=rounds_to_converge)
-def storage_is_protected_until_it_is_unused(plane: ControlPlane) -> Iterator[str]:
-    """A claim or volume has its protection finalizer, and loses it once terminating and unused."""
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ApiEvent, ReconcileBegan),
+    by=(CONTROLLERS[CLAIM],),
+    of=(Pod.kind,),
+    only=Only(verbs=("deleted",)),
+    needs=runs_controllers(CONTROLLERS[CLAIM]),
+)
+def claims_of_unseen_pods(
+    keys: frozenset[str], before: ControlPlane, seen: ApiEvent | ReconcileBegan, after: ControlPlane
+) -> frozenset[str]:
+    """The claims not synced since one of their pods was deleted before the controller cached it."""
+    name = CONTROLLERS[CLAIM]
+    if isinstance(seen, ReconcileBegan):
+        return keys - {str(seen.key)} if keys and seen.process == name else keys
+    if seen.kind != Pod.kind or seen.verb != "deleted" or name not in after.processes:
+        return keys
+    shown = after.informers[Pod.kind][name].objects.get(seen.key)
+    is_seen = shown is not None and shown.obj.metadata.uid == seen.uid
+    return keys if is_seen else keys.union(claim_keys(seen.obj))
+
+
+@eventually("kube", source=DOCS, within=rounds_to_converge, ghosts=(claims_of_unseen_pods,))
+def storage_is_protected_until_it_is_unused(
+    plane: ControlPlane, unseen: frozenset[str] = frozenset()
+) -> Iterator[str]:
+    """A claim or volume has its protection finalizer, and loses it once terminating and unused.
+
+    Kubernetes does not keep this promise if only a live list has shown the claim's last pod, and
+    the informer then misses that pod (``isBeingUsed`` in ``pvc_protection_controller.go``).
+    """
     for kind, controller in CONTROLLERS.items():
         for obj in plane.objects(kind) if controller in plane.processes else ():
             is_protected = FINALIZERS[kind] in obj.metadata.finalizers
             if not is_deleting(obj) and not is_protected:
                 yield f"{kind} {key_of(obj)} lacks the finalizer {FINALIZERS[kind]}"
-            elif is_deleting(obj) and is_protected:
+            elif is_deleting(obj) and is_protected and key_of(obj) not in unseen:
                 is_used = _users(plane, obj) if kind == CLAIM else obj.status.phase == "Bound"
                 if not is_used:
                     yield f"{kind} {key_of(obj)} is terminating and unused, but still protected"

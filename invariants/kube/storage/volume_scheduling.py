@@ -97,14 +97,11 @@ def _why_wait_is_over(attempt: Attempt, now: int) -> str | None:
     claims = [storage.claims.get(key) for key in claim_keys(pod)]
     if not all(claims):
         return "one of them is deleted"
-    unbound, references = (
-        unbound_claims(storage, pod),
-        map(claim_reference, storage.volumes.values()),
-    )
-    reserved = {uid for _, uid in references}
+    unbound = unbound_claims(storage, pod)
+    reserved = set(map(claim_reference, storage.volumes.values()))
     for claim in unbound:
         selected = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION)
-        if selected != assumed.node_name and claim.metadata.uid not in reserved:
+        if selected != assumed.node_name and (key_of(claim), claim.metadata.uid) not in reserved:
             return f"claim {key_of(claim)} has neither a reserved volume nor the selected node"
     return _ALL_BOUND if not unbound and all(map(storage.volume_of, claims)) else None
 
