@@ -200,7 +200,7 @@ def test_linearizable_warns_of_an_empty_history_unless_quiet(folder, capsys, opt
     (folder / "empty.log").touch()
     (folder / "h.log").write_text("INFO jepsen.util - 0 :invoke :write 1\n")
     assert main(["linearizable", ".", *options]) == 0
-    warning = "warning: empty.log: skipped, because it is empty\n"
+    warning = "wavetank: warning: empty.log: skipped, because it is empty\n"
     assert capsys.readouterr().err == ("" if options else warning)
 
 
