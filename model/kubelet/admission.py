@@ -12,6 +12,7 @@ that describes the same containers.
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import Any
 
 from wavetank.model.api.container_status import ContainerStatus
@@ -71,15 +72,27 @@ def refusal(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
     """Run admission for a pod that is not on the machine yet; return the rejection reason or
     None.
     """
-    machine: Machine = yield Inspect()
+    machine: Machine = _with_static_pods((yield Inspect()), pod)
     reason = admission_refusal(machine, pod, known_node(view, machine))
     if not asks_again(reason):
         return reason
     live: Response = yield Get(Node.kind, machine.name)
     if not live.ok:
         return reason
-    machine = yield Inspect()
+    machine = _with_static_pods((yield Inspect()), pod)
     return admission_refusal(machine, pod, live.obj)
+
+
+def _with_static_pods(machine: Machine, pod: Pod) -> Machine:
+    """Return the machine with capacity reserved for the static pods that are ahead of ``pod``.
+
+    A static pod is admitted at startup, but starts only after the request for its mirror pod.
+    """
+    for static_pod in takewhile(lambda each: key_of(each) != key_of(pod), machine.static):
+        room = _room_of(static_pod)
+        if room.uid not in machine.pods and not lacking(machine, room.requests):
+            machine = machine.with_pod(room)
+    return machine
 
 
 def refused_again(view: View, pod: Pod) -> Program[Ask, Any, str | None]:

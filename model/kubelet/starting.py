@@ -199,7 +199,7 @@ def begun(machine: Machine, pod: Pod, run: ContainerRun, now: int) -> ContainerR
     healthy = container.image not in machine.bad_images
     probed = container.readiness_probe is not None or bool(starting)
     run = started(run, pod, now, healthy=healthy, probed=probed)
-    run = evolve(run, starting=starting, stopped_for="")
+    run = evolve(run, starting=starting, stopped_for="", behaviour=None)  # the image may be new
     return run if behaviour is None else living(run, behaviour, container.limits.get("memory"), now)
 
 

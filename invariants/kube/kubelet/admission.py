@@ -195,8 +195,18 @@ def admission_is_final_and_oldest_first(
 
 
 def _occupants(machine: Machine) -> list[Sandbox]:
-    """Return the pods that hold capacity: those that were admitted and have not stopped."""
-    return [each for each in machine.pods.values() if each.containers and each.state != "stopped"]
+    """Return the pods that hold capacity: those that were admitted and have not stopped.
+
+    Static pods are admitted at startup, before they have containers.
+    """
+    admitted = [
+        Sandbox(key_of(pod), pod.metadata.uid, FrozenMap(pod_requests(pod)))
+        for pod in machine.static
+        if pod.metadata.uid not in machine.pods
+    ]
+    return admitted + [
+        each for each in machine.pods.values() if each.containers and each.state != "stopped"
+    ]
 
 
 def _fits_on(machine: Machine, pod: Pod) -> bool:

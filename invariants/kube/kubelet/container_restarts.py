@@ -15,14 +15,13 @@ from wavetank.invariants.kube.oracle.kubelet_syncs import (
     SyncStart,
     completed_syncs,
     last_look,
-    synced_view,
+    synced_pod_of,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
-from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import ContainerRun
@@ -86,17 +85,13 @@ def containers_are_started_in_their_turn(
     evicted, finished, past its deadline or being deleted.
     """
     for node, sandbox, run, previous in started_containers(before, after):
-        cached = after.informers[f"Pod@{node}"][ProcessName(KUBELET_PREFIX + node)].objects.get(
-            sandbox.key
-        )
-        if cached is None or cached.obj.metadata.uid != sandbox.uid:
+        pod = synced_pod_of(before, node, sandbox)
+        if pod is None:
             continue
-        pod = cached.obj
         name = f"container {run.name} of pod {sandbox.key}"
         if sandbox.state != "running":
             yield f"{name} was started while its pod is {sandbox.state}"
-        view = synced_view(before, node, sandbox.key)
-        if reason := _why_nothing_may_start(view, before.machines[node].pods.get(sandbox.uid)):
+        if reason := _why_nothing_may_start(pod, before.machines[node].pods.get(sandbox.uid)):
             yield f"{name} was started, although its pod {reason}"
         last = previous or _run_from_status(pod, run.name)
         if not should_start(pod, last):
@@ -129,10 +124,9 @@ def containers_are_started_in_their_turn(
                 )
 
 
-def _why_nothing_may_start(view: View, sandbox: Sandbox | None) -> str:
+def _why_nothing_may_start(pod: Pod, sandbox: Sandbox | None) -> str:
     """Return why no container may start in this pod, as far as its sync could know, or ""."""
-    pod = None if sandbox is None else view.get(Pod, sandbox.key)
-    if sandbox is None or pod is None or pod.metadata.uid != sandbox.uid:
+    if sandbox is None:
         return ""
     if sandbox.evicted or sandbox.stops_since is not None:
         return "is being stopped by the kubelet"

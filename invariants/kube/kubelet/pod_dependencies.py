@@ -31,6 +31,7 @@ from wavetank.invariants.kube.oracle.kubelet_syncs import (
     completed_syncs,
     is_current_sync,
     last_look,
+    synced_pod_of,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
@@ -59,7 +60,7 @@ def containers_start_with_what_they_need(
     volumes.
     """
     for node, sandbox, run, _ in started_containers(before, after):
-        pod = cached_pod_of(after, node, sandbox)
+        pod = synced_pod_of(before, node, sandbox)
         container = None if pod is None else container_of(pod, run.name)
         if pod is None or container is None:
             continue

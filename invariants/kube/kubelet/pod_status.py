@@ -243,7 +243,7 @@ def a_pod_that_has_ended_stays_so(
 
     There are three exceptions:
 
-    - A rebooted node may act on a stale list (kubernetes issue 59848).
+    - A restarted kubelet may act on a stale list (kubernetes issue 59848).
     - A kubelet may overwrite the phase that a user or the pod garbage collector has set. It keeps a
       terminal phase only if its cache shows it (``generateAPIPodStatus``); ``mergePodStatus`` in
       ``status_manager.go`` does not protect the stored one.

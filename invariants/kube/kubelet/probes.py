@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.kubelet_syncs import (
     SyncStart,
     completed_syncs,
     last_look,
+    synced_pod_of,
     synced_view,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
@@ -179,8 +180,8 @@ def new_containers_await_their_probes(
     It is also ready at once, unless it has a readiness probe, a bad image or is an init container.
     """
     for node, sandbox, run, _ in started_containers(before, after):
-        pod = synced_view(before, node, sandbox.key).get(Pod, sandbox.key)
-        container = container_of(pod, run.name) if pod and pod.metadata.uid == sandbox.uid else None
+        pod = synced_pod_of(before, node, sandbox)
+        container = None if pod is None else container_of(pod, run.name)
         if container is None:
             continue
         in_hook = run.behaviour is not None and hook_duration(container, "postStart", run) > 0

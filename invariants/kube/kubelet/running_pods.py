@@ -55,12 +55,16 @@ def only_pods_of_the_node_are_started(
 def machines_run_what_the_api_says(plane: ControlPlane) -> Iterator[str]:
     """Each node eventually runs exactly its static pods and the active pods that are bound to
     it.
+
+    Pods stay bound to a machine that has been removed for as long as its Node object exists.
     """
     bound: dict[str, dict[str, Pod]] = {name: {} for name in plane.machines}
     for pod in plane.objects(Pod.kind):
         if pod.spec.node_name in bound and is_active(pod):
             bound[pod.spec.node_name][pod.metadata.uid] = pod
     for name, machine in plane.machines.items():
+        if machine.gone and plane.object(Node.kind, name) is not None:
+            continue
         runs = {uid: each for uid, each in machine.pods.items() if each.state == "running"}
         static_uids = {key_of(pod): pod.metadata.uid for pod in machine.static}
         for pod in () if machine.gone else machine.static:

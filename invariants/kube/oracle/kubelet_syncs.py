@@ -71,6 +71,12 @@ def synced_view(before: ControlPlane, node: str, key: str) -> View:
     return View(kinds, caches, before.now(process))
 
 
+def synced_pod_of(before: ControlPlane, node: str, sandbox: Sandbox) -> Pod | None:
+    """Return the sandbox's pod as its sync sees it, or None if that cache lacks its UID."""
+    pod = synced_view(before, node, sandbox.key).get(Pod, sandbox.key)
+    return pod if pod is not None and pod.metadata.uid == sandbox.uid else None
+
+
 @frozen
 class CompletedSync:
     """A pod sync that a kubelet has just completed.

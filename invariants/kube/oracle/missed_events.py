@@ -160,15 +160,17 @@ def ends_that_were_forgotten(
     """The UIDs of terminal pods that a kubelet still sees as active.
 
     This happens after a node loses power. It also happens after a kubelet crash, for pods that the
-    kubelet had rejected and that therefore left nothing on the node.
+    kubelet had rejected and that therefore left nothing on the node, and for pods that it rejects
+    at startup: ``HandlePodAdditions`` skips admission only if the listed pod is terminal.
     """
     if seen.process[:8] != "kubelet-":
         return uids
     if not seen.memory.has_begun:
-        sandboxes = before.machines[seen.process[8:]].pods
+        rejected = after.processes[seen.process].memory.refused
+        known = {uid for uid in before.machines[seen.process[8:]].pods if uid not in rejected}
         ended = {pod.metadata.uid for pod in after.objects(Pod.kind) if is_terminal(pod)}
         listed = {pod.metadata.uid for pod in seen.view.list(Pod) if not is_terminal(pod)}
-        uids |= (ended & listed).difference(sandboxes)
+        uids |= (ended & listed) - known
     if not was_fault_injected(after, "crash node"):
         return uids
     key = str(seen.key)

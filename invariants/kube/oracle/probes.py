@@ -179,7 +179,7 @@ def _probe_transitions(
         return
     first = max(since, (run.started_at or 0) + probe.delay)
     enough = max(probe.successes, probe.failures) + 1
-    settled = max(first, *run.answers) + enough * probe.period
+    settled = max((first, *run.answers)) + enough * probe.period
     result, last, in_a_row = None, None, 0
     for when in range(base, settled + 1, probe.period):
         if when < first:
