@@ -109,7 +109,8 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     recreates = deployment.spec.strategy.type == "Recreate"
     sizes: dict[str, int] | None
     if is_scaling(deployment, rollout):
-        counted = deployment.status.replicas
+        # With no earlier size to compare with, a share is unchanged (``getReplicaSetFraction``).
+        counted = deployment.status.replicas or strategy.most
         sizes = scale(strategy, rollout, rolling=not recreates, status_replicas=counted)
     elif recreates:
         sizes = recreate_step(view, strategy, rollout, owned, new)
@@ -169,7 +170,7 @@ def _size(rs: ReplicaSet) -> ReplicaSetSize:
         rs.status.available_replicas,
         rs.metadata.creation_timestamp,
         number_in(rs, DESIRED),
-        number_in(rs, MOST),
+        number_in(rs, MOST) or None,
     )
 
 

@@ -258,7 +258,7 @@ def _fraction(strategy: Strategy, rs: ReplicaSetSize, status_replicas: int) -> i
         return -rs.replicas
     measure = status_replicas if rs.max_replicas is None else rs.max_replicas
     if measure == 0:
-        # Upstream divides floats: infinity converts to the smallest int32 (on amd64).
+        # Older releases divide by zero: infinity converts to the smallest int32 (on amd64).
         return _int32(-(2**31) - rs.replicas)
     # Round half up, in integers: floor(x / m + 1/2).
     return (2 * rs.replicas * strategy.most + measure) // (2 * measure) - rs.replicas

@@ -69,8 +69,8 @@ def _current_revision(sync: DeploymentSync) -> int:
     return max(1 + max(map(_revision, sync.old), default=0), _revision(sync.new) if sync.new else 0)
 
 
-def _sizes_after_scaling(sync: DeploymentSync, sizes: Sizes) -> Sizes | None:
-    """Return the sizes for a paused or resized Deployment, or None if they are undefined."""
+def _sizes_after_scaling(sync: DeploymentSync, sizes: Sizes) -> Sizes:
+    """Return the sizes for a paused or resized Deployment."""
     wanted, new = sync.owner.spec.replicas, sync.new
     active = [rs for rs in sync.sets if rs.spec.replicas]
     if len(active) < 2:
@@ -90,10 +90,7 @@ def _sizes_after_scaling(sync: DeploymentSync, sizes: Sizes) -> Sizes | None:
     order = sorted(active[::-1] if left > 0 else active, key=lambda rs: -rs.spec.replicas)
     result = dict(sizes)
     for rs in order:
-        whole = annotated_number(rs, MAX_REPLICAS_ANNOTATION)
-        whole = sync.owner.status.replicas if whole is None else whole
-        if not whole:
-            return None  # the real controller divides by zero
+        whole = annotated_number(rs, MAX_REPLICAS_ANNOTATION) or sync.owner.status.replicas or most
         size = rs.spec.replicas
         change = left and limit(left, floor(Fraction(size * most, whole) + Fraction(1, 2)) - size)
         result[rs.metadata.name] += change
