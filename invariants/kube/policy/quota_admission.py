@@ -23,6 +23,7 @@ from wavetank.invariants.kube.oracle.quotas import (
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
 from wavetank.invariants.kube.oracle.state import no_state, runs_controllers
 from wavetank.invariants.topics import Only
+from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.apiserver.requests import Create, Patch, Update, target_of
@@ -45,13 +46,13 @@ def _is_checked(plane: ControlPlane) -> bool:
 
 @frozen
 class Admission:
-    """A ``request`` whose handler has started while the stored object was ``base``.
+    """A ``request`` whose handler has started while its object had the revision ``base``.
 
     ``charges`` lists its charges so far, for each quota whose terms have not changed meanwhile.
     """
 
     request: Any
-    base: Any
+    base: int
     charges: Charges
 
 
@@ -63,13 +64,25 @@ class Admissions:
     errors: tuple[str, ...] = ()
 
 
+def _revision_of_target(plane: ControlPlane, request: Any) -> int:
+    """Return the revision of the stored object that the request writes, or 0 if there is none."""
+    found = plane.store.get(store_key(*target_of(request)))
+    return 0 if found is None else found.mod_revision
+
+
 def _started(plane: ControlPlane, request: Any) -> Admission:
-    """Return a new admission. Nothing is known of a handler that started in an earlier step."""
+    """Return a new admission. Nothing is known of a handler that started in an earlier step.
+
+    A patch is first applied to the watch cache's copy of its object, even if that is stale.
+    """
     caches = [each.cache for each in plane.servers.values() if each.cache is not None]
     is_enforced = all(cache.objects.get(ResourceQuota.kind) for cache in caches)
     is_known = is_enforced and not is_in_flight(plane, request)
     keys = map(key_of, plane.objects(ResourceQuota.kind) if is_known else ())
-    base = plane.stored_object(*target_of(request))
+    base, (kind, key) = _revision_of_target(plane, request), target_of(request)
+    if isinstance(request, Patch):
+        copies = (cache.objects.get(kind, FrozenMap()).get(key) for cache in caches)
+        base = min((each.resource_version for each in copies if each is not None), default=base)
     return Admission(request, base, FrozenMap(dict.fromkeys(keys, ())))
 
 
@@ -84,8 +97,8 @@ def _charge_of(seen: ApiEvent) -> FrozenMap[str, int]:
 
 
 def _find_charge_errors(plane: ControlPlane, admission: Admission, seen: ApiEvent) -> Iterator[str]:
-    if seen.verb == "deleted" or (seen.verb == "updated" and seen.before != admission.base):
-        return  # after a concurrent update, admission runs again
+    if seen.verb == "deleted" or _revision_of_target(plane, admission.request) != admission.base:
+        return
     for key, charges in admission.charges.items():
         quota = plane.object(ResourceQuota.kind, key)
         if quota is None:
@@ -145,6 +158,9 @@ def admission_charges_what_an_object_adds(nothing: None, state: Admissions) -> I
     """A create, update or resize is charged once to each quota in scope, by the usage that it adds.
 
     A quota on CPU or memory admits only pods whose containers all specify that resource.
+
+    A request that starts from an outdated copy of its object is exempt. Admission runs for each
+    attempt of ``GuaranteedUpdate``, and nothing is refunded when an attempt fails.
     """
     yield from state.errors
 
