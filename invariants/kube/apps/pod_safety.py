@@ -21,24 +21,37 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodStarted, PodStopped
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 RunningPods = FrozenMap[str, tuple[str, str]]
 """(node, UID) of each running pod, by pod key."""
 
 
-@trigger("kube", sees=(ApiEvent, Notified), by=(KUBELET_PREFIX,), of=(Pod.kind,))
+@trigger("kube", sees=(ApiEvent, Notified, PodStarted), by=(KUBELET_PREFIX,), of=(Pod.kind,))
 def a_pod_may_outlive_its_object(
-    before: ControlPlane, seen: ApiEvent | Notified, after: ControlPlane
+    before: ControlPlane, seen: ApiEvent | Notified | PodStarted, after: ControlPlane
 ) -> Fired:
     """A pod is removed without its kubelet's confirmation, or a kubelet is shown a deleted pod."""
     if isinstance(seen, ApiEvent):
         if seen.verb != "deleted" or seen.kind != Pod.kind or not seen.obj.spec.node_name:
             return False
         return seen.by != f"{KUBELET_PREFIX}{seen.obj.spec.node_name}" and (seen.key,)
+    if isinstance(seen, PodStarted):  # the list at a kubelet's start notifies no handler
+        return _is_cached_after_removal(after, seen) and (seen.pod,)
     if not seen.process.startswith(KUBELET_PREFIX):
         return False
     return [each.key for each in seen.events if _revives_a_pod(after, each)]
+
+
+def _is_cached_after_removal(plane: ControlPlane, seen: PodStarted) -> bool:
+    """Return whether the pod no longer exists, but its kubelet's cache shows it as live."""
+    stored = plane.object(Pod.kind, seen.pod)
+    if stored is not None and stored.metadata.uid == seen.uid:
+        return False
+    kubelet = ProcessName(f"{KUBELET_PREFIX}{seen.node}")
+    shown = plane.informers[f"{Pod.kind}@{seen.node}"][kubelet].objects.get(seen.pod)
+    return shown is not None and shown.obj.metadata.uid == seen.uid and not is_deleting(shown.obj)
 
 
 def _revives_a_pod(plane: ControlPlane, event: WatchEvent) -> bool:
