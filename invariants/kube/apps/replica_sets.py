@@ -16,6 +16,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import has_controller_uid, has_orphans
 from wavetank.invariants.kube.oracle.pods import (
@@ -47,15 +48,16 @@ from wavetank.model.world import Action
     source="ReplicaSet documentation",
     within=rounds_to_converge,
     needs=runs_controllers(REPLICA_SET_CONTROLLER),
+    ghosts=(unwoken,),
 )
-def replicas_converge(plane: ControlPlane) -> Iterator[str]:
+def replicas_converge(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
     """Every ReplicaSet eventually has exactly spec.replicas active pods.
 
     It may have fewer while admission control would reject another pod.
     """
     pods = plane.objects("Pod")
     for rs in plane.objects("ReplicaSet"):
-        if is_deleting(rs):
+        if is_deleting(rs) or (REPLICA_SET_CONTROLLER, key_of(rs)) in asleep:
             continue
         owned = [pod for pod in pods if is_active(pod) and has_controller_uid(pod, rs.metadata.uid)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)

@@ -18,12 +18,15 @@ from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
     ENDPOINT_SLICE_CONTROLLER,
     ENDPOINTS_CONTROLLER,
+    JOB_CONTROLLER,
     NAMESPACE_CONTROLLER,
     REPLICA_SET_CONTROLLER,
     SERVICE_ACCOUNT_CONTROLLER,
     STATEFUL_SET_CONTROLLER,
 )
+from wavetank.invariants.kube.oracle.ownership import has_controller_uid
 from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.set_syncs import DAEMON_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
@@ -38,9 +41,11 @@ MissedKeys = frozenset[tuple[str, str]]
 """Pairs of (controller, work queue key)."""
 
 _MAY_MISS_CHANGES = (
+    DAEMON_SET_CONTROLLER,
     DEPLOYMENT_CONTROLLER,
     ENDPOINT_SLICE_CONTROLLER,
     ENDPOINTS_CONTROLLER,
+    JOB_CONTROLLER,
     NAMESPACE_CONTROLLER,
     REPLICA_SET_CONTROLLER,
     SERVICE_ACCOUNT_CONTROLLER,
@@ -69,7 +74,13 @@ def unwoken(
             keys = keys.union(_created_while_terminating(after, seen))
         if seen.kind == "EndpointSlice":
             return keys.union(_slice_lost_before_observed(after, seen))
-        return keys.union(_deleted_before_observed(after, seen)) if seen.verb == "deleted" else keys
+        if seen.verb == "deleted":
+            keys = keys.union(_deleted_before_observed(after, seen))
+        elif seen.before is None or (
+            seen.before.metadata.owner_references is seen.obj.metadata.owner_references
+        ):
+            return keys
+        return keys.union(_lost_before_observed(after, seen))
     if seen.process == DEPLOYMENT_CONTROLLER and seen.stream == "Pod":
         return keys.union(_unblocked_recreates(after, seen))
     if seen.process == REPLICA_SET_CONTROLLER and seen.stream == "Pod":
@@ -78,19 +89,12 @@ def unwoken(
 
 
 def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
-    """Yield the key of an owner whose dependent was deleted before its controller observed it.
-
-    These controllers have no expectations whose expiry would trigger another sync.
-    """
-    owner, namespace = controller_of(seen.obj), seen.obj.metadata.namespace
+    """Yield the key for an object without an owner that is deleted before its controller saw it."""
+    namespace = seen.obj.metadata.namespace
     if seen.kind == "ServiceAccount":
         controller, key = SERVICE_ACCOUNT_CONTROLLER, namespace
     elif seen.kind == "Endpoints":
         controller, key = ENDPOINTS_CONTROLLER, seen.key
-    elif seen.kind == "Pod" and owner is not None and owner.kind == "StatefulSet":
-        controller, key = STATEFUL_SET_CONTROLLER, f"{namespace}/{owner.name}"
-    elif seen.kind == "ReplicaSet" and owner is not None and owner.kind == "Deployment":
-        controller, key = DEPLOYMENT_CONTROLLER, f"{namespace}/{owner.name}"
     else:
         return
     informer = plane.informers[seen.kind].get(controller) if seen.kind in plane.informers else None
@@ -99,6 +103,40 @@ def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tu
     shown = informer.objects.get(seen.key)
     if shown is None or shown.obj.metadata.uid != seen.uid:
         yield controller, key
+
+
+_ADOPTERS = {
+    ("Deployment", "ReplicaSet"): DEPLOYMENT_CONTROLLER,
+    ("ReplicaSet", "Pod"): REPLICA_SET_CONTROLLER,
+    ("StatefulSet", "Pod"): STATEFUL_SET_CONTROLLER,
+    ("DaemonSet", "Pod"): DAEMON_SET_CONTROLLER,
+    ("Job", "Pod"): JOB_CONTROLLER,
+}
+"""The controllers that adopt, by the kinds of owner and dependent."""
+
+_WITHOUT_EXPECTATIONS = (DEPLOYMENT_CONTROLLER, STATEFUL_SET_CONTROLLER)
+
+
+def _lost_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+    """Yield an owner whose dependent is deleted or released before its cache showed it as owned.
+
+    A relist then reports nothing, or an object that the owner never had. If the controller expects
+    a creation, the expiry of that expectation triggers a sync. Nothing does for an adoption.
+    """
+    owner = controller_of(seen.before or seen.obj)
+    controller = owner and _ADOPTERS.get((owner.kind, seen.kind))
+    if not owner or not controller or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
+        return
+    informer = plane.informers.get(seen.kind, FrozenMap()).get(controller)
+    if informer is None:
+        return
+    shown = informer.objects.get(seen.key)
+    if shown is None or shown.obj.metadata.uid != seen.uid:
+        is_missed = controller in _WITHOUT_EXPECTATIONS
+    else:
+        is_missed = not has_controller_uid(shown.obj, owner.uid)
+    if is_missed:
+        yield controller, f"{seen.obj.metadata.namespace}/{owner.name}"
 
 
 def _created_while_terminating(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
