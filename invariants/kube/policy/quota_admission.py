@@ -25,6 +25,7 @@ from wavetank.invariants.kube.oracle.state import no_state, runs_controllers
 from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.apiserver.requests import Create, Patch, Update, target_of
 from wavetank.model.client.observed import Answered
@@ -214,6 +215,8 @@ def quota_denies_only_what_does_not_fit(
             continue
         obj = request.obj
         old = before.object(obj.kind, key_of(obj)) if isinstance(request, Update) else None
+        if isinstance(obj, Pod):  # the API server ignores the status in the request
+            obj = evolve(obj, status=PodStatus() if old is None else old.status)
         quotas = before.objects(ResourceQuota.kind)
         if not _may_be_mutated(before, obj) and not any(_forbids(q, old, obj) for q in quotas):
             yield f"{seen.sentence()}, although it fits every quota ({response.message})"
