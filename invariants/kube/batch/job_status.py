@@ -13,6 +13,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
+    has_tracking_finalizer,
     interim_condition,
     parse_indexes,
     terminal_condition,
@@ -98,8 +99,8 @@ def ended_pods(
     if owner is None or owner.kind != Job.kind:
         return known
     metadata, phase = seen.obj.metadata, seen.obj.status.phase
-    if seen.verb == "updated" and controller_of(seen.before) != owner:
-        known = _record_adopted_pod(known, owner.uid, seen)
+    if seen.verb == "updated" and _is_tracked_anew(seen.before, seen.obj):
+        known = _allow_recount(known, owner.uid, seen)
     entry = (owner.uid, metadata.uid)
     if phase == "Succeeded":
         known = known if entry in known.well else evolve(known, well=known.well | {entry})
@@ -111,9 +112,20 @@ def ended_pods(
     return evolve(known, badly=known.badly | {entry})
 
 
-def _record_adopted_pod(known: FinishedPods, job_uid: str, seen: ApiEvent) -> FinishedPods:
-    """Allow a Job to count a finished pod again if it adopts it again (``getPodsForJob``)."""
-    again = {(job_uid, f"{seen.uid} adopted at {seen.resource_version}")}
+def _is_tracked_anew(old: Pod, new: Pod) -> bool:
+    """Return whether the update may return a pod to those that its Job has still to count.
+
+    Those are the pods that it controls and selects, and that have the tracking finalizer.
+    """
+    if controller_of(old) != controller_of(new):
+        return True
+    is_relabelled = old.metadata.labels != new.metadata.labels
+    return has_tracking_finalizer(new) and (is_relabelled or not has_tracking_finalizer(old))
+
+
+def _allow_recount(known: FinishedPods, job_uid: str, seen: ApiEvent) -> FinishedPods:
+    """Allow a Job to count a finished pod once more. It does not remember which it has counted."""
+    again = {(job_uid, f"{seen.uid} tracked at {seen.resource_version}")}
     succeeded, failed = (
         each | again if (job_uid, seen.uid) in each else each for each in (known.well, known.badly)
     )
@@ -186,7 +198,11 @@ def a_job_counts_each_pod_once(
     observed: tuple[ApiEvent, ...],
     ended: FinishedPods,
 ) -> Iterator[str]:
-    """A Job never reports more succeeded or failed pods than there have been."""
+    """A Job never reports more succeeded or failed pods than there have been.
+
+    A pod counts again if it is adopted again, or if a user restores its labels or its tracking
+    finalizer (``getValidPodsWithFilter`` in ``job_controller.go``).
+    """
     for name, job, _ in _updated_jobs(observed):
         uid, sums = job.metadata.uid, _reported_counts(job.status)
         for what, count, pods in (
