@@ -288,7 +288,8 @@ def a_cron_job_tells_of_its_jobs(nothing: None, seen: Asked) -> Generator[str, N
 def jobs_that_run_are_kept(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """A CronJob deletes only finished Jobs beyond its history limits, oldest first.
 
-    It deletes a running Job only under concurrencyPolicy Replace.
+    It deletes a running Job only under concurrencyPolicy Replace. That policy deletes by the names
+    in status.active, whichever Jobs have those names now (``syncCronJob``).
     """
     request = seen.request
     if not isinstance(request, Delete) or request.kind != Job.kind:
@@ -297,9 +298,12 @@ def jobs_that_run_are_kept(nothing: None, seen: Asked) -> Generator[str, None, N
     if cron is None or job is None:
         return
     owner = controller_of(job)
-    is_listed = any(each.name == job.metadata.name for each in cron.status.active)
-    if is_listed and cron.spec.concurrency_policy == "Replace" and not is_controlled_by(job, cron):
-        return  # it deletes by the names in its status, whichever CronJob owns those Jobs now
+    if cron.spec.concurrency_policy == "Replace" and any(
+        each.name == job.metadata.name
+        and (each.uid != job.metadata.uid or not is_controlled_by(job, cron))
+        for each in cron.status.active
+    ):
+        return
     if owner is None or owner.uid != cron.metadata.uid:
         yield f"{seen.sentence()}, but the CronJob does not own that Job"
     for type in ("Complete", "Failed"):
