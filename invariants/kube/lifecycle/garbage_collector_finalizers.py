@@ -31,7 +31,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete, Update
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS, KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
@@ -85,15 +85,13 @@ class OrphanedDependents:
 
 
 def _overrides_orphan_policy(seen: ApiEvent) -> bool:
-    """Return whether an object deleted with the Orphan policy is deleted again with another
-    policy.
-    """
-    return (
-        isinstance(seen.request, Delete)
-        and seen.request.propagation in ("Foreground", "Background")
-        and seen.before is not None
-        and ORPHAN_FINALIZER in seen.before.metadata.finalizers
-    )
+    """Return whether a deletion with another policy, or a user, removes the orphan finalizer."""
+    if seen.before is None or ORPHAN_FINALIZER not in seen.before.metadata.finalizers:
+        return False
+    if isinstance(seen.request, Delete):
+        return seen.request.propagation in ("Foreground", "Background")
+    is_removed = seen.verb == "deleted" or ORPHAN_FINALIZER not in seen.obj.metadata.finalizers
+    return is_removed and seen.by.startswith((KUBECTL, CLIENTS))
 
 
 def _restores_an_owner(seen: ApiEvent) -> bool:
@@ -110,8 +108,9 @@ def left_behind(
     """The dependents of owners that were deleted with the Orphan policy.
 
     Only those that are current in the collector's cache count: it deletes any that it sees too
-    late. A later deletion may override the policy. A user may also restore the reference, as may a
-    StatefulSet controller that has not seen the deletion (``UpdatePodClaimForRetentionPolicy``).
+    late. A later deletion may override the policy, and a user may remove the finalizer. A user may
+    also restore the reference, as may a StatefulSet controller that has not seen the deletion
+    (``UpdatePodClaimForRetentionPolicy``).
     """
     metadata = seen.obj.metadata
     if _overrides_orphan_policy(seen):
