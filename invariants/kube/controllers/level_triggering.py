@@ -21,6 +21,7 @@ from wavetank.invariants.kube.controllers.wakeups import (
     keys_with_unhandled_events,
 )
 from wavetank.invariants.kube.oracle.daemon_sets import may_have_missed_node_update
+from wavetank.invariants.kube.oracle.deferred_work import deferred_keys
 from wavetank.invariants.kube.oracle.endpoints import managing_service
 from wavetank.invariants.kube.oracle.idleness import is_idle
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
@@ -75,8 +76,8 @@ def _is_missed_upstream(
         return not isinstance(first.obj.spec.min_available, int)
     if name == "daemonset-controller":
         return any(may_have_missed_node_update(plane, each) for each in plane.objects("DaemonSet"))
-    if name == "cronjob-controller":
-        return is_history_cleanup(first)
+    if name == "cronjob-controller":  # the deletion of an orphaned Job triggers no sync
+        return is_history_cleanup(first) or first.key in (unhandled or ())
     if name == "endpointslice-controller":  # deleting or relabelling a node triggers no sync
         return unhandled is None or managing_service(first.obj) in unhandled
     if name != "statefulset-controller":
@@ -94,7 +95,7 @@ def _is_missed_upstream(
     "kube",
     source="Sieve, OSDI 2022, section 4.3",
     when=attrgetter("clock"),
-    ghosts=(unwoken, unseen_revisions, keys_with_unhandled_events),
+    ghosts=(unwoken, unseen_revisions, keys_with_unhandled_events, deferred_keys),
 )
 def a_restart_finds_nothing_undone(
     before: ControlPlane,
@@ -103,6 +104,7 @@ def a_restart_finds_nothing_undone(
     asleep: MissedKeys,
     unseen: frozenset[str] = frozenset(),
     excuses: Excuses | None = None,
+    deferred: MissedKeys = frozenset(),
 ) -> Iterator[str]:
     """An idle controller would make no write if it restarted.
 
@@ -121,7 +123,7 @@ def a_restart_finds_nothing_undone(
             each.name in LEVEL_TRIGGERED
             and each.name in before.processes
             and is_idle(before, each)
-            and all(name != each.name for name, _ in asleep)
+            and all(name != each.name for name, _ in asleep | deferred)
         ):
             changes = run_trial_restart(each, before, turns=1).changes
             for seen in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():

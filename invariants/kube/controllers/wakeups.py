@@ -18,6 +18,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.deferred_work import deferred_keys
 from wavetank.invariants.kube.oracle.endpoints import backend_pods
 from wavetank.invariants.kube.oracle.idleness import has_current_caches
 from wavetank.invariants.kube.oracle.jobs import terminal_condition
@@ -341,7 +342,7 @@ def _frees_quota(event: WatchEvent) -> bool:
     source="Kubernetes community: Writing Controllers; each controller's event handlers",
     sees=(Notified,),
     by=tuple(KEYED_BY),
-    ghosts=(keys_with_unhandled_events, unwoken),
+    ghosts=(keys_with_unhandled_events, unwoken, deferred_keys),
 )
 def an_event_that_creates_work_is_enqueued(
     before: ControlPlane,
@@ -350,6 +351,7 @@ def an_event_that_creates_work_is_enqueued(
     observed: tuple[Notified, ...],
     excuses: Excuses,
     asleep: MissedKeys,
+    deferred: MissedKeys,
 ) -> Iterator[str]:
     """An event leaves a controller's work queue empty only if no reconcile would write.
 
@@ -363,7 +365,7 @@ def an_event_that_creates_work_is_enqueued(
         return  # the usual reason why it is not checked
     if not _is_checked(after, name):
         return
-    for work in _find_unqueued_work(after, name, excuses[name], asleep, seen.events):
+    for work in _find_unqueued_work(after, name, excuses[name], asleep | deferred, seen.events):
         yield f"{seen.sentence()}, but {work}"
 
 
@@ -371,10 +373,15 @@ def an_event_that_creates_work_is_enqueued(
     "kube",
     source="Kubernetes community: Writing Controllers; client-go workqueue: AddAfter",
     when=attrgetter("clock"),
-    ghosts=(keys_with_unhandled_events, unwoken),
+    ghosts=(keys_with_unhandled_events, unwoken, deferred_keys),
 )
 def pending_work_is_queued_in_time(
-    before: ControlPlane, action: Action, after: ControlPlane, excuses: Excuses, asleep: MissedKeys
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    excuses: Excuses,
+    asleep: MissedKeys,
+    deferred: MissedKeys,
 ) -> Iterator[str]:
     """As time passes, every key whose reconcile would write is in the work queue.
 
@@ -384,5 +391,5 @@ def pending_work_is_queued_in_time(
         return
     for name, excused in excuses.items():
         if _role(name) != QUOTA_CONTROLLER and _is_checked(after, name):
-            for work in _find_unqueued_work(after, name, excused, asleep):
+            for work in _find_unqueued_work(after, name, excused, asleep | deferred):
                 yield f"{name} has seen every change at t={after.clock} s, but {work}"
