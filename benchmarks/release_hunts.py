@@ -22,13 +22,13 @@ from statistics import geometric_mean
 
 ROOT = Path(__file__).resolve().parents[1]
 
-TURN_SECONDS = 0.05
+TURN_SECONDS = 0.025
 
 
 def start_hunt(checkout: Path, arguments: Sequence[str]) -> subprocess.Popen[bytes]:
     """Start a hunt with the code of ``checkout``. The options are those that 0.1.0 accepts."""
     return subprocess.Popen(
-        [sys.executable, "-m", "wavetank", "hunt", "--world", "kube", "--no-save", *arguments],
+        [sys.executable, "-m", "wavetank", "hunt", "--no-save", *arguments],
         cwd=checkout,
         env={**os.environ, "PYTHONPATH": str(checkout), "PYTHONDONTWRITEBYTECODE": ""},
         stdout=subprocess.DEVNULL,
@@ -73,11 +73,12 @@ def main() -> None:
     if hasattr(os, "sched_setaffinity"):
         os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
     checkouts = options.release.resolve(), ROOT
-    cluster = str(options.manifests.resolve()) if options.manifests else "--plain"
-    cpu_seconds(checkouts, [cluster, "--budget", "1"])  # writes the bytecode caches
+    world = str(options.manifests.resolve()) if options.manifests else "kube"
+    cluster = "--world", world, "--plain"
+    cpu_seconds(checkouts, [*cluster, "--budget", "1"])  # writes the bytecode caches
     ratios = []
     for seed in options.seeds.split(","):
-        old, new = cpu_seconds(checkouts, [cluster, "--seed", seed, "--budget", options.steps])
+        old, new = cpu_seconds(checkouts, [*cluster, "--seed", seed, "--budget", options.steps])
         ratios.append(old / new)
         print(f"seed {seed}: {old:.2f} s, now {new:.2f} s: {old / new:.2f}", flush=True)
     print(f"{geometric_mean(ratios):.2f} times as fast")

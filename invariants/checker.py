@@ -137,27 +137,35 @@ class Checker(Generic[W]):
                 if (value := fold(previous, was[place], seen, now[place])) is not previous:
                     ghosts = ghosts.set(name, value)
                     moved |= bit
-        for name, fold, place, bit in turns.folded(changed, unmet):
-            previous = ghosts.get(name)
-            if (value := fold(previous, was[place], None, now[place])) is not previous:
-                ghosts = ghosts.set(name, value)
-                moved |= bit
+        folded, due = turns.due(changed, unmet, type(action))
+        if folded:
+            for name, fold, place, bit in folded:
+                previous = ghosts.get(name)
+                if (value := fold(previous, was[place], None, now[place])) is not previous:
+                    ghosts = ghosts.set(name, value)
+                    moved |= bit
         if ghosts is not old_ghosts:
             turns.last_moved = old_ghosts, ghosts, moved
-            changed |= moved
+            if moved:
+                due = turns.asked(changed | moved, unmet, type(action))
         evidence: EvidenceList = []
-        if due := turns.asked(changed, unmet, type(action)):
+        if due:
             evaluate_groups(due, sides, action, ghosts, evidence)
         rows = [observed]
-        for select in subscribers.shown:
-            rows.append(select(observed))
-        for inv, check, place, row, read, reads_several in subscribers.seeing:
-            if read is None:
+        if subscribers.shown:
+            for select in subscribers.shown:
+                rows.append(select(observed))
+        for inv, check, place, row, ghost, several in subscribers.seeing:
+            if ghost is not None:
+                messages = check(was[place], action, now[place], rows[row], ghosts.get(ghost))
+            elif not several:
                 messages = check(was[place], action, now[place], rows[row])
-            elif reads_several:  # a call that unpacks its arguments is much slower
-                messages = check(was[place], action, now[place], rows[row], *read(ghosts))
+            elif len(several) == 2:  # a call that unpacks its arguments is much slower
+                one, two = ghosts.get(several[0]), ghosts.get(several[1])
+                messages = check(was[place], action, now[place], rows[row], one, two)
             else:
-                messages = check(was[place], action, now[place], rows[row], read(ghosts))
+                values = map(ghosts.get, several)
+                messages = check(was[place], action, now[place], rows[row], *values)
             for sentence in messages:
                 evidence.append((inv, sentence))
         monitors = readings.monitors
@@ -192,7 +200,8 @@ class Checker(Generic[W]):
         targets = turns.targets
         if targets.unreached is not unreached:
             targets = turns.seek(unreached)
-        sought = targets.due(changed & targets.mask)
+        changed &= targets.mask
+        sought = targets.due(changed) if changed else ()
         reached = find_reached_targets(sought, targets.members, sides, ghosts) if sought else ()
         if not reached:
             return readings

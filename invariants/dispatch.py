@@ -21,7 +21,7 @@ from wavetank.invariants.step_diff import (
     canonical_view,
     depending_on_all,
 )
-from wavetank.invariants.topics import Filtered, passes_filters, topic_getter
+from wavetank.invariants.topics import Filtered, passes_filters, predicates_for, topic_getter
 from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
@@ -52,14 +52,16 @@ class Subscribers:
     - ``shown``: functions that each select a subsequence of the observations. Index 0 stands for
       all of them, so the first function has index 1.
     - ``seeing``: the ``transition`` invariants that receive any, each with its function, its view
-      index, its index in ``shown``, a getter of its ghost variables if it reads any, and whether it
-      reads several.
+      index, its index in ``shown``, the name of its ghost variable if it reads exactly one, and
+      their names if it reads several.
     - ``histories``: the monitors that receive any.
     """
 
     ghosts: tuple[IndexedGhosts, ...] = ()
     shown: tuple[Projection, ...] = ()
-    seeing: tuple[tuple[Invariant, Callable[..., Any], int, int, Projection | None, bool], ...] = ()
+    seeing: tuple[
+        tuple[Invariant, Callable[..., Any], int, int, str | None, tuple[str, ...]], ...
+    ] = ()
     histories: Deliveries = ()
 
 
@@ -74,6 +76,26 @@ class Targets:
     members: frozenset[Invariant]
     mask: int
     due: Callable[[int], tuple[InvariantGroup, ...]]
+
+
+class _Topic:
+    """Observations that no filter tells apart, except perhaps the ``predicates``.
+
+    ``outcomes`` holds, for each result of the first predicate, the topic that leaves the others.
+    A topic without predicates has ``receivers``.
+    """
+
+    __slots__ = ("outcomes", "predicates", "receivers")
+
+    def __init__(self, predicates: tuple[_Predicate, ...]) -> None:
+        self.predicates = predicates
+        self.outcomes: list[_Topic | None] = [None, None]
+        self.receivers: _Receivers | None = None
+
+    def narrowed(self, outcome: int) -> _Topic:
+        """Add and return the topic for a result of the first predicate."""
+        topic = self.outcomes[outcome] = _Topic(self.predicates[1:])
+        return topic
 
 
 @lru_cache(_CACHE_SIZE)
@@ -112,8 +134,8 @@ class Dispatcher:
     """An index of invariants and their ``ghosts`` by the views of the ``parts`` that they read.
 
     Each view and each ghost variable has a bit. Given the mask of changed bits, ``asked`` returns
-    the invariants to evaluate, and ``folded`` the ghost variables to update. ``targets`` is the
-    last result of ``seek``.
+    the invariants to evaluate, and ``folded`` the ghost variables to update. ``due`` returns both.
+    ``targets`` is the last result of ``seek``.
 
     Each ``needs`` predicate has a bit in a second mask, ``unmet``, which the views at
     ``unmet_places`` add up to. Readers whose bit is set there are left out of every selection.
@@ -139,13 +161,12 @@ class Dispatcher:
         gates = self._number_gates(readers)
         self.unmet_places = tuple([views.setdefault(each, len(views)) for each in gates])
         unread = set(views.values()) - {*self._places.values(), *self.unmet_places}
-        self._nothing = [None] * (2 * len(views))  # each component also has a spare place
+        self._nothing = [None] * len(views)
         self._branches = tuple(
             ComponentViews(
                 parts[name],
                 place,
                 tuple((at, view) for (of, view), at in views.items() if of == name and view),
-                len(views) + place,
                 unread,
             )
             for (name, whole), place in views.items()
@@ -158,15 +179,12 @@ class Dispatcher:
         }
         self.last_moved: tuple[NamedValues | None, NamedValues | None, int] = None, None, 0
         self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in state_checks}
-        self._ghost_getters = {
-            i: itemgetter(*(g.name for g in i.ghosts)) if i.ghosts else None for i in invariants
-        }
         self._indexed_ghosts = {
             g: (g.name, g.fold, self._places[g], self._bits.get(g.name, 0)) for g in self.ghosts
         }
         self._delivery = lru_cache(_CACHE_SIZE)(self._make_delivery)
         self._topic_getters: dict[type, Callable[[Any], Hashable]] = {}
-        self._of_topic: dict[Hashable, _Receivers] = {}
+        self._topics: dict[Hashable, _Topic] = {}
         self._concerned: dict[tuple[Any, ...], Subscribers] = {}
         self.asked = self._by_change(
             inv
@@ -176,6 +194,7 @@ class Dispatcher:
         self._targets_of = lru_cache(_TARGET_SETS)(self._index_targets)
         self.targets = self._targets_of(())
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
+        self.due = lru_cache(_CACHE_SIZE)(self._due)
         self._of_type: Callable[[type], _Readers] = lru_cache(_CACHE_SIZE)(self._readers_of)
 
     def _number_gates(
@@ -269,29 +288,44 @@ class Dispatcher:
         due = (g for g in self.ghosts if not g.sees and not self._needs[g] & ~changed)
         return self._indexed(due, unmet)
 
+    def _due(
+        self, changed: int, unmet: int, action: type
+    ) -> tuple[IndexedGhosts, tuple[InvariantGroup, ...]]:
+        return self._folded(changed, unmet), self.asked(changed, unmet, action)
+
     def _indexed(self, ghosts: Iterable[Ghost[Any]], unmet: int) -> IndexedGhosts:
         return tuple([self._indexed_ghosts[g] for g in ghosts if not self._gates[g] & unmet])
 
     def concerned_by(self, observed: tuple[Observation, ...], unmet: int = 0) -> Subscribers:
         """Return the subscribers to these observations, cached by their topics."""
-        topics: tuple[Hashable, ...] = (unmet,)
+        topics: tuple[Any, ...] = (unmet,)
         for seen in observed:
             topic_of = self._topic_getters.get(type(seen)) or self._add_topic_getter(type(seen))
-            topics += (topic_of(seen),)
+            topic = self._topics.get(topic_of(seen)) or self._add_topic(seen, topic_of(seen))
+            while topic.predicates:
+                outcome = 1 if topic.predicates[0](seen) else 0
+                topic = topic.outcomes[outcome] or topic.narrowed(outcome)
+            topics += (topic,)
         found = self._concerned.get(topics)
         if found is None:
             if len(self._concerned) >= _CACHE_SIZE:
                 self._concerned.clear()
-                self._of_topic.clear()
+                self._topics.clear()
             receivers = list(map(self._receivers_of, observed, topics[1:]))
             found = self._concerned[topics] = self._subscribers(receivers, unmet)
         return found
 
-    def _add_topic_getter(self, seen: type) -> Callable[[Any], Hashable]:
+    def _filtered(self, seen: type) -> list[Filtered]:
         ghosts, invariants = self._of_type(seen)
-        readers: list[Filtered] = [*ghosts, *(inv for _, inv in invariants)]
-        getter = self._topic_getters[seen] = topic_getter(seen, readers)
+        return [*ghosts, *(inv for _, inv in invariants)]
+
+    def _add_topic_getter(self, seen: type) -> Callable[[Any], Hashable]:
+        getter = self._topic_getters[seen] = topic_getter(seen, self._filtered(seen))
         return getter
+
+    def _add_topic(self, seen: Observation, key: Hashable) -> _Topic:
+        topic = self._topics[key] = _Topic(predicates_for(seen, self._filtered(type(seen))))
+        return topic
 
     def _subscribers(self, receivers: list[_Receivers], unmet: int) -> Subscribers:
         received: dict[int, tuple[int, ...]] = {}
@@ -317,17 +351,18 @@ class Dispatcher:
 
     def _make_delivery(self, inv: Invariant, observations: int | tuple[int, ...]) -> Any:
         """Return an invariant's entry in ``Subscribers``. It is cached, so that they share it."""
-        reading = self._ghost_getters[inv], len(inv.ghosts) > 1
+        names = tuple([ghost.name for ghost in inv.ghosts])
+        reading = names[0] if len(names) == 1 else None, names if len(names) > 1 else ()
         if inv.kind is Kind.HISTORY:
             return inv, inv.name, inv.start, inv.check, *reading, observations
         return inv, inv.check, self._places[inv], observations, *reading
 
-    def _receivers_of(self, seen: Observation, topic: Hashable) -> _Receivers:
+    def _receivers_of(self, seen: Observation, topic: _Topic) -> _Receivers:
         """Return the ghost variables and the indexes of the invariants that receive ``seen``."""
-        found = self._of_topic.get(topic)
+        found = topic.receivers
         if found is None:
             ghosts, invariants = self._of_type(type(seen))
-            found = self._of_topic[topic] = (
+            found = topic.receivers = (
                 [g for g in ghosts if passes_filters(seen, g)],
                 [number for number, inv in invariants if passes_filters(seen, inv)],
             )

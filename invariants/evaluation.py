@@ -13,7 +13,7 @@ from operator import itemgetter
 from typing import Any, TypeAlias
 
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.step_diff import Projection, StepDiff
+from wavetank.invariants.step_diff import StepDiff
 from wavetank.invariants.triggers import is_excused
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -34,11 +34,13 @@ EvidenceList: TypeAlias = list[tuple[Invariant, str]]
 """Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
 
 Deliveries: TypeAlias = tuple[
-    tuple[Invariant, str, Hashable, Callable[..., Any], Projection | None, bool, tuple[int, ...]],
+    tuple[
+        Invariant, str, Hashable, Callable[..., Any], str | None, tuple[str, ...], tuple[int, ...]
+    ],
     ...,
 ]
-"""Monitors, each with its name, initial state and function, a getter of its ghost variables if it
-reads any, whether it reads several, and the indexes of the observations that it receives.
+"""Monitors, each with its name, initial state and function, the name of its ghost variable if it
+reads exactly one, their names if it reads several, and the indexes of its observations.
 """
 
 
@@ -145,34 +147,40 @@ def evaluate_groups(
         place = group.place
         after = sides.now[place]
         moved = sides.moved(place) if group.each or group.each_transition else ()
-        for inv in group.whole:
-            messages = (
-                inv.check(after, *ghost_arguments(inv, ghosts)) if inv.ghosts else inv.check(after)
-            )
-            for sentence in messages:
-                said.append((inv, sentence))
-        for inv in group.each:
-            if inv.ghosts:
-                evaluate_in_full(inv, after, ghosts, said)
-                continue
-            for key, _, new in moved:
-                for sentence in () if new is None else inv.check(key, new):
-                    said.append((inv, sentence))
-        for inv in group.transitions:
-            if inv.ghosts:
-                messages = inv.check(sides.was[place], action, after, *ghost_arguments(inv, ghosts))
-            else:
-                messages = inv.check(sides.was[place], action, after)
-            for sentence in messages:
-                said.append((inv, sentence))
-        for inv in group.each_transition:
-            for key, old, new in moved:
+        if group.whole:  # most of these are empty, and a test is cheaper than a loop
+            for inv in group.whole:
                 if inv.ghosts:
-                    messages = inv.check(key, old, action, new, *ghost_arguments(inv, ghosts))
+                    messages = inv.check(after, *ghost_arguments(inv, ghosts))
                 else:
-                    messages = inv.check(key, old, action, new)
+                    messages = inv.check(after)
                 for sentence in messages:
                     said.append((inv, sentence))
+        if group.each:
+            for inv in group.each:
+                if inv.ghosts:
+                    evaluate_in_full(inv, after, ghosts, said)
+                    continue
+                for key, _, new in moved:
+                    for sentence in () if new is None else inv.check(key, new):
+                        said.append((inv, sentence))
+        if group.transitions:
+            before = sides.was[place]
+            for inv in group.transitions:
+                if inv.ghosts:
+                    messages = inv.check(before, action, after, *ghost_arguments(inv, ghosts))
+                else:
+                    messages = inv.check(before, action, after)
+                for sentence in messages:
+                    said.append((inv, sentence))
+        if group.each_transition:
+            for inv in group.each_transition:
+                for key, old, new in moved:
+                    if inv.ghosts:
+                        messages = inv.check(key, old, action, new, *ghost_arguments(inv, ghosts))
+                    else:
+                        messages = inv.check(key, old, action, new)
+                    for sentence in messages:
+                        said.append((inv, sentence))
 
 
 def run_monitors(
@@ -188,16 +196,17 @@ def run_monitors(
     running monitor and the new states of all. A state of None is omitted if it is the initial one:
     most monitors are stateless, and a small map is cheaper to update.
     """
-    for inv, name, start, check, read, reads_several, places in deliveries:
+    for inv, name, start, check, ghost, several, places in deliveries:
         progress[0] = inv
         previous = state = monitors.get(name, start)
         for place in places:
-            if read is None:
-                state = yield from check(state, observed[place])
-            elif reads_several:  # a call that unpacks its arguments is much slower
-                state = yield from check(state, observed[place], *read(ghost_history[place]))
+            if ghost is not None:
+                state = yield from check(state, observed[place], ghost_history[place].get(ghost))
+            elif several:  # a call that unpacks its arguments is much slower
+                values = map(ghost_history[place].get, several)
+                state = yield from check(state, observed[place], *values)
             else:
-                state = yield from check(state, observed[place], read(ghost_history[place]))
+                state = yield from check(state, observed[place])
         if state is not previous:
             is_omitted = state is None and start is None
             monitors = monitors.discard(name) if is_omitted else monitors.set(name, state)

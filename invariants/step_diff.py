@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from functools import cache
-from itertools import compress
+from keyword import iskeyword
 from operator import attrgetter, is_
 from typing import Any, TypeVar
 
@@ -63,49 +63,58 @@ def _selects_whole_fields(view: Projection) -> bool:
     return type(view) is attrgetter and "." not in "".join(view.__reduce__()[1])
 
 
-class ComponentViews(dict[tuple[bool, ...], tuple[int, _Views]]):
+@cache
+def _field_comparison(names: tuple[str, ...]) -> Callable[[Any, Any], int]:
+    """Return a function that gives the mask of these fields that differ between two objects.
+
+    It is generated, because plain attribute access is several times faster than ``attrgetter``.
+    """
+    bits = (f"(0 if old.{name} is new.{name} else {1 << at})" for at, name in enumerate(names))
+    compare: Callable[[Any, Any], int] = eval(f"lambda old, new: {' + '.join(bits)}", {})
+    return compare
+
+
+class ComponentViews:
     """A component of the state and its views, each with an index in the list of all views.
 
     - ``of``: extracts the component from the state.
     - ``place``: the index of the component.
     - ``views``: (index, projection) for each view of the component.
-    - ``fields``: returns the fields that the views are known to read, or is None if they are few.
-    - ``fields_place``: a spare index, for those fields, or -1 if there is none.
+    - ``compare``: returns the mask of the fields, among those that the views are known to read,
+      that differ between two values of the component. It is None if those fields are few.
+    - ``affected``: the results of :meth:`affected_by` so far.
 
-    Indexing it with whether each of those fields is unchanged gives a mask of the views that are
-    known to differ, and the other views that may differ. The mask covers only views in ``unread``,
-    whose value is not needed.
+    ``unread`` holds the indexes of the views whose value is not needed.
     """
 
-    __slots__ = ("_names", "_unread", "fields", "fields_place", "of", "place", "views")
+    __slots__ = ("_names", "_unread", "affected", "compare", "of", "place", "views")
 
     def __init__(
-        self,
-        of: Projection,
-        place: int,
-        views: _Views,
-        fields_place: int = -1,
-        unread: Container[int] = (),
+        self, of: Projection, place: int, views: _Views, unread: Container[int] = ()
     ) -> None:
         self._unread = unread
-        self.of, self.place, self.views, self.fields_place = of, place, views, fields_place
-        self._names = sorted({name for _, view in views for name in _fields_read(view)})
-        self.fields = (
-            attrgetter(*self._names) if len(self._names) > 2 and fields_place >= 0 else None
-        )
+        self.of, self.place, self.views = of, place, views
+        names = self._names = tuple(sorted({n for _, view in views for n in _fields_read(view)}))
+        are_names = all(name.isidentifier() and not iskeyword(name) for name in names)
+        self.compare = _field_comparison(names) if len(names) > 2 and are_names else None
+        self.affected: dict[int, tuple[int, _Views]] = {}
 
-    def __missing__(self, is_same: tuple[bool, ...]) -> tuple[int, _Views]:
-        same = set(compress(self._names, is_same))
-        read = [(each, _fields_read(each[1])) for each in self.views]
+    def affected_by(self, fields: int) -> tuple[int, _Views]:
+        """Return the mask of the unread views that differ, and the other views that may differ.
+
+        ``fields`` is a result of ``compare``.
+        """
+        differing = {name for at, name in enumerate(self._names) if fields >> at & 1}
         mask, views = 0, []
-        for (place, view), names in read:
-            if names and names <= same:
+        for place, view in self.views:
+            names = _fields_read(view)
+            if names and names.isdisjoint(differing):
                 continue
             if place in self._unread and _selects_whole_fields(view):
                 mask |= 1 << place
             else:
                 views.append((place, view))
-        found = self[is_same] = mask, tuple(views)
+        found = self.affected[fields] = mask, tuple(views)
         return found
 
 
@@ -133,18 +142,16 @@ class StepDiff:
     ) -> None:
         now, changed = was.copy(), 0
         for branch in () if after is before else branches:
-            component = branch.of(after)
-            if component is was[branch.place]:
+            component, previous = branch.of(after), was[branch.place]
+            if component is previous:
                 continue
             now[branch.place] = component
             changed |= 1 << branch.place
-            views = branch.views
-            if branch.fields is not None:
-                had = was[branch.fields_place]
-                has = now[branch.fields_place] = branch.fields(component)
-                if had is not None:
-                    known, views = branch[tuple(map(is_, had, has))]
-                    changed |= known
+            views, compare = branch.views, branch.compare
+            if compare is not None and previous is not None:
+                fields = compare(previous, component)
+                known, views = branch.affected.get(fields) or branch.affected_by(fields)
+                changed |= known
             for place, view in views:
                 old, new = was[place], view(component)
                 if new is not old and not (

@@ -20,7 +20,8 @@ class Only:
     - ``verbs``: the values of its ``verb``, such as ``"created"``.
     - ``writers``: name prefixes of the process that it is ``by``.
     - ``streams``: name prefixes of its watch ``stream``.
-    - ``where``: a predicate on the observation. It is called once for all readers that share it.
+    - ``where``: a predicate on the observation. It is called once for all readers that share it,
+      and only if the observation passes the other filters of one of them.
     """
 
     requests: tuple[type[Any], ...] = ()
@@ -51,6 +52,11 @@ class Filtered(Protocol):
 
 def passes_filters(seen: Any, reader: Filtered) -> bool:
     """Return whether an observation passes the reader's ``by``, ``of`` and ``only`` filters."""
+    where = reader.only.where
+    return _passes_plain_filters(seen, reader) and (where is None or where(seen))
+
+
+def _passes_plain_filters(seen: Any, reader: Filtered) -> bool:
     if reader.by and not _has_prefix(getattr(seen, "process", None), reader.by):
         return False
     if reader.of and (kind := getattr(seen, "kind", None)) and kind not in reader.of:
@@ -65,7 +71,6 @@ def passes_filters(seen: Any, reader: Filtered) -> bool:
         and (not only.verbs or not hasattr(seen, "verb") or seen.verb in only.verbs)
         and (not only.writers or _has_prefix(getattr(seen, "by", None), only.writers))
         and (not only.streams or _has_prefix(getattr(seen, "stream", None), only.streams))
-        and (only.where is None or only.where(seen))
     )
 
 
@@ -73,23 +78,17 @@ def _has_prefix(name: str | None, prefixes: tuple[str, ...]) -> bool:
     return not name or name.startswith(prefixes)
 
 
+def predicates_for(seen: Any, readers: Iterable[Filtered]) -> tuple[Callable[[Any], bool], ...]:
+    """Return the ``where`` predicates of the readers whose other filters ``seen`` passes."""
+    wheres = (e.only.where for e in readers if e.only.where and _passes_plain_filters(seen, e))
+    return tuple(dict.fromkeys(wheres))
+
+
 def topic_getter(cls: type, readers: Iterable[Filtered]) -> Callable[[Any], Hashable]:
-    """Return a function that extracts what these readers' filters read from a ``cls`` instance."""
-    readers = list(readers)
-    getter = _attribute_getter(cls, readers)
-    for where in dict.fromkeys(each.only.where for each in readers):
-        if where is not None:
-            getter = _with_predicate(getter, where)
-    return getter
+    """Return a function that extracts what these readers' filters read from a ``cls`` instance.
 
-
-def _with_predicate(
-    getter: Callable[[Any], Hashable], where: Callable[[Any], bool]
-) -> Callable[[Any], Hashable]:
-    return lambda seen: (getter(seen), not where(seen))
-
-
-def _attribute_getter(cls: type, readers: Iterable[Filtered]) -> Callable[[Any], Hashable]:
+    It does not cover their ``where`` predicates.
+    """
     used: set[str] = set()
     for each in readers:
         filters = {

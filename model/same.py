@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
+from inspect import CO_VARARGS
 from typing import Any, Generic, ParamSpec, TypeVar
 
 from attrs import field
@@ -30,13 +31,20 @@ class Same(Generic[T]):
         return id(self.it)
 
 
+def _fixed_argument_count(function: Any) -> int:
+    """Return the number of parameters, or 0 unless all are required and positional."""
+    code = function.__code__
+    is_variable = function.__defaults__ or code.co_kwonlyargcount or code.co_flags & CO_VARARGS
+    return 0 if is_variable else int(code.co_argcount)
+
+
 def once(function: Callable[P, T]) -> Callable[P, T]:
     """Memoize a pure function's most recent call, comparing the arguments by identity.
 
     One entry suffices because several callers inspect the same state in succession.
     """
     nothing = (object(),)
-    takes_one = function.__code__.co_argcount == 1 and not function.__defaults__
+    count = _fixed_argument_count(function)
     had: tuple[Any, ...] = nothing
     answer: Any = None
 
@@ -45,6 +53,20 @@ def once(function: Callable[P, T]) -> Callable[P, T]:
         if had[0] is not args:
             answer = function(args)  # type: ignore[call-arg]
             had = (args,)
+        return answer
+
+    def of_two(one: Any, two: Any) -> Any:
+        nonlocal had, answer
+        if had[0] is not one or had[1] is not two:
+            answer = function(one, two)  # type: ignore[call-arg]
+            had = one, two
+        return answer
+
+    def of_three(one: Any, two: Any, three: Any) -> Any:
+        nonlocal had, answer
+        if had[0] is not one or had[1] is not two or had[2] is not three:
+            answer = function(one, two, three)  # type: ignore[call-arg]
+            had = one, two, three
         return answer
 
     def of_several(*args: P.args, **named: P.kwargs) -> T:
@@ -63,7 +85,11 @@ def once(function: Callable[P, T]) -> Callable[P, T]:
         nonlocal had, answer
         had, answer = nothing, None
 
-    remembering: Any = wraps(function)(of_one if takes_one else of_several)
+    fixed: dict[int, Any] = {1: of_one, 2: of_two, 3: of_three}  # faster than ``*args``
+    remembering: Any = wraps(function)(fixed.get(count, of_several))
+    if count in fixed:  # so that arguments can be passed by name
+        names = function.__code__.co_varnames[:count]
+        remembering.__code__ = remembering.__code__.replace(co_varnames=names)
     remembering.cache_clear = forget
     return remembering  # type: ignore[no-any-return]
 
@@ -79,7 +105,10 @@ def recent(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
 
         @wraps(function)
         def remembering(*args: Any) -> T:
-            key = tuple(map(id, args))
+            if len(args) == 3:  # the most frequent case, which is faster spelled out
+                key: tuple[int, ...] = id(args[0]), id(args[1]), id(args[2])
+            else:
+                key = tuple(map(id, args))
             found = known.get(key)
             if found is None:
                 if len(known) >= size:

@@ -53,7 +53,7 @@ class View(Queries):
     def cache(self, kind: AnyKind) -> Cache:
         """Return the cache of a kind. Raises ``QueryError`` if the kind is not watched."""
         try:
-            return self.caches[self.kinds.index(kind if isinstance(kind, str) else kind.kind)]
+            return self.caches[self.kinds.index(kind if type(kind) is str else kind.kind)]  # type: ignore[union-attr]
         except (ValueError, AttributeError):
             name = kind_name(kind)
         if name in self.kinds:

@@ -11,8 +11,9 @@ the window holds would be behind at the end of every round.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import lru_cache
+from itertools import starmap
 from typing import Any
 
 from wavetank.model.api.meta import key_of
@@ -29,15 +30,26 @@ from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
 from wavetank.model.cluster.work import CatchUp, ReceiveAnswer, Relist, Restart
-from wavetank.model.sorts import ObjectKey
+from wavetank.model.machines.machine import Machine
+from wavetank.model.same import once
+from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
 from wavetank.model.world import Action
 
 
 def happenings(plane: ControlPlane) -> tuple[Action, ...]:
     """Return the containers' spontaneous actions: stopping, completing and becoming ready."""
-    here = {box.key for machine in plane.machines.values() for box in machine.pods.values()}
-    pods = tuple(dict.fromkeys((*sorted(here), *map(key_of, plane.objects("Pod")))))
-    return _container_actions(pods, containers_may_end(plane))
+    return _container_actions(*_containers(plane))
+
+
+def _containers(plane: ControlPlane) -> tuple[tuple[ObjectKey, ...], bool]:
+    """Return the keys of the pods on machines or in the store, and whether containers may end."""
+    return _pod_keys(plane.machines, plane.objects("Pod")), containers_may_end(plane)
+
+
+@once
+def _pod_keys(machines: Mapping[NodeName, Machine], pods: tuple[Any, ...]) -> tuple[ObjectKey, ...]:
+    here = {box.key for machine in machines.values() for box in machine.pods.values()}
+    return tuple(dict.fromkeys((*sorted(here), *map(key_of, pods))))
 
 
 @lru_cache(64)
@@ -56,19 +68,33 @@ def action_for_each(action: Callable[[Any], Action], names: tuple[str, ...]) -> 
 
 def calm_round(plane: ControlPlane) -> tuple[Action, ...]:
     """Return one fair round, as a sequence of actions to try in order."""
-    everyone, containers = action_for_each(CatchUp, plane.names), happenings(plane)
-    answers = [
-        ReceiveAnswer(name, program.name)
-        for name in plane.names
-        for program in plane.processes[name].running.values()
-    ]
-    listing = action_for_each(Relist, plane.streams)
+    answers: tuple[tuple[ProcessName, str], ...] = ()
+    for name in plane.names:
+        if running := plane.processes[name].running:
+            answers += tuple([(name, program.name) for program in running.values()])
+    down = plane.cut, plane.stalled, tuple(plane.servers)
+    return _round(*down, plane.names, plane.streams, answers, *_containers(plane))
+
+
+@lru_cache(64)
+def _round(
+    cut: tuple[NodeName, ...],
+    stalled: tuple[str, ...],
+    servers: tuple[str, ...],
+    names: tuple[ProcessName, ...],
+    streams: tuple[str, ...],
+    answers: tuple[tuple[ProcessName, str], ...],
+    pods: tuple[ObjectKey, ...],
+    may_end: bool,
+) -> tuple[Action, ...]:
+    everyone, containers = action_for_each(CatchUp, names), _container_actions(pods, may_end)
+    listing = action_for_each(Relist, streams)
     return (
-        *map(HealNode, plane.cut),
-        *map(ResumeServer, plane.stalled),
-        *map(RestartServer, plane.servers),
-        *action_for_each(Restart, plane.names),
-        *answers,
+        *map(HealNode, cut),
+        *map(ResumeServer, stalled),
+        *map(RestartServer, servers),
+        *action_for_each(Restart, names),
+        *starmap(ReceiveAnswer, answers),
         *listing,
         PassTime(10),
         *everyone,

@@ -16,7 +16,6 @@ from __future__ import annotations
 from bisect import bisect
 from collections.abc import Callable, Mapping, Sequence
 from itertools import accumulate
-from math import prod
 from typing import Any, Generic, TypeVar
 
 from wavetank.model.domains import OpenDomain
@@ -87,7 +86,9 @@ class ActionSampler(Generic[W]):
                     listed[kind] = _NOTHING_ENABLED
                     continue
                 domains = row.domains(world)
-                size = prod(map(len, domains))
+                size = 1
+                for values in domains:
+                    size *= len(values)
                 if size > attempts * (
                     ACTIONS_PER_SAMPLE if row.candidates is None else CANDIDATES_PER_SAMPLE
                 ):

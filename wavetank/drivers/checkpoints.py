@@ -28,7 +28,8 @@ MAX_SITES = 600
 REPLACE_PROBABILITY = 0.3
 """Probability that a checkpoint replaces one of equal depth at the same site."""
 
-_NUMBERS = re.compile(r"-?\d[\w*]*")
+_NUMBERS = re.compile(r"[-\d](?:(?<=\d)|(?=\d))[\w*]*")
+"""Matches ``-?\\d[\\w*]*``. A pattern that starts with a character class is searched faster."""
 
 
 @frozen

@@ -13,10 +13,10 @@ watch.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import lru_cache
 from random import Random
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, TypeAlias, TypeVar
 
 import attrs
 
@@ -25,7 +25,6 @@ from wavetank.drivers.pool import RunPool
 from wavetank.drivers.random_walk import MAX_RARE_WEIGHT
 from wavetank.invariants.checker import CheckerState
 from wavetank.model.world import Action, Row, Rule, Schedule
-from wavetank.runs.guards import GuardCache
 from wavetank.runs.run import Run
 from wavetank.runs.step_failures import STEP_ERRORS, begin_step, end_step
 
@@ -42,6 +41,12 @@ REORDER_PROBABILITY = 0.4
 
 REPAIR_DELAY_PROBABILITY = 0.6
 """Probability that a recovery step (a restart, a link that heals) is delayed."""
+
+ROUNDS_KEPT = 64
+"""Number of distinct calm rounds whose division into work and repairs is cached."""
+
+_Work: TypeAlias = list[tuple[int, Action, Row[Any] | None, tuple[Any, ...]]]
+"""Actions, each with a number that equal actions share, its rule and its actor."""
 
 
 @lru_cache(maxsize=4096)
@@ -84,6 +89,29 @@ class ActionRoles(Generic[W]):
         self.work = calm - self.clocks
         self.workers: set[tuple[Any, ...]] = set()
         self.parts: dict[type[Action], Row[W]] = {}
+        self._layer = layer
+        self._numbers: dict[Action, int] = {}
+        self._rounds: dict[int, tuple[_Work, _Work, tuple[Action, ...]]] = {}
+        self._last: tuple[list[Action], _Work, _Work] = [], [], []
+
+    def work_of_round(self, world: W) -> tuple[_Work, _Work]:
+        """Return the work of one calm round: the distinct common actions, and the repairs."""
+        actions = self._layer.calm(world)
+        known = self._rounds.get(id(actions))  # a model may return the same tuple again
+        if known is None:
+            calm = list(dict(zip(map(id, actions), actions, strict=True)).values())
+            if calm != self._last[0]:  # hashing actions is slow, and the list rarely changes
+                common = dict.fromkeys([each for each in calm if type(each) not in self.rare])
+                repairs = [each for each in calm if type(each) in self.repairs]
+                self._last = calm, self._described(common), self._described(repairs)
+            if len(self._rounds) >= ROUNDS_KEPT:
+                self._rounds.clear()
+            known = self._rounds[id(actions)] = self._last[1], self._last[2], actions
+        return known[0], known[1]
+
+    def _described(self, actions: Iterable[Action]) -> _Work:
+        numbers, rule_of = self._numbers, self._layer.rule_of
+        return [(numbers.setdefault(a, len(numbers)), a, rule_of(a), actor_of(a)) for a in actions]
 
 
 class DelayScheduler(Generic[W]):
@@ -114,14 +142,13 @@ class DelayScheduler(Generic[W]):
         self.made = 0
         self._roles, self._pool, self._random = roles, pool, random
         self._met: dict[str, int] = {}
-        self._last_usual: tuple[list[Action], list[Action]] = [], []
-        self._priorities: dict[Action, float] | None = (
+        self._priorities: dict[int, float] | None = (
             {} if random.random() < REORDER_PROBABILITY else None
         )
         self._until: Callable[[], bool] = bool
         self._most = 0
         self._is_over = False
-        self._guards = GuardCache(self.run.layer)
+        self._disabled_in: dict[int, W] = {}  # by action number, the last state that disabled it
         self._blocked: set[Action] = set()
 
     def take(self, row: Row[W], action: Action) -> None:
@@ -189,28 +216,26 @@ class DelayScheduler(Generic[W]):
             if self.made == made:
                 return
 
-    def _round(self) -> tuple[list[Action], list[Action]]:
-        """Return the work of one calm round: the distinct common actions, and the repairs."""
-        roles, priorities = self._roles, self._priorities
-        actions = self.run.layer.calm(self.run.world)
-        calm = dict(zip(map(id, actions), actions, strict=True)).values()
-        common = [each for each in calm if type(each) not in roles.rare]
-        if common != self._last_usual[0]:  # hashing actions is slow, and the list rarely changes
-            self._last_usual = common, list(dict.fromkeys(common))
-        usual = self._last_usual[1]
-        if priorities is not None:
-            usual = sorted(usual, key=lambda it: priorities.setdefault(it, self._random.random()))
-        return usual, [each for each in calm if type(each) in roles.repairs]
+    def _round(self) -> tuple[_Work, _Work]:
+        """Return the work of one calm round, with the common actions in this run's order."""
+        usual, repairs = self._roles.work_of_round(self.run.world)
+        if (priorities := self._priorities) is not None:
+            chance = self._random.random
+            usual = sorted(usual, key=lambda it: priorities.setdefault(it[0], chance()))
+        return usual, repairs
 
-    def _try_all(self, actions: list[Action]) -> bool:
-        made, run, rule_if_enabled = self.made, self.run, self._guards.rule_if_enabled
-        for action in actions:
+    def _try_all(self, work: _Work) -> bool:
+        made, run, alone, disabled_in = self.made, self.run, self.alone, self._disabled_in
+        for number, action, row, actor in work:
             if self._is_over:
                 break
-            if self.alone:
-                self._try(action)
-            elif (row := rule_if_enabled(run.world, action)) is not None:
+            world = run.world
+            if row is None or (alone and actor != alone) or disabled_in.get(number) is world:
+                continue
+            if row.why_not(world, action) is None:
                 self._make(row, action)
+            else:
+                disabled_in[number] = world
         return self.made > made
 
     def _go_around(self) -> bool:
@@ -228,32 +253,36 @@ class DelayScheduler(Generic[W]):
     def _try(self, action: Action) -> bool:
         if self._is_over or (self.alone and actor_of(action) != self.alone):
             return False
-        row = self._guards.rule_if_enabled(self.run.world, action)
-        return row is not None and self._make(row, action)
+        row = self.run.layer.rule_of(action)
+        if row is None or row.why_not(self.run.world, action) is not None:
+            return False
+        return self._make(row, action)
 
     def _make(self, row: Row[W], action: Action) -> bool:
         """Take an enabled action; return whether it ran to completion."""
         self._roles.work.add(row.action)
-        if isinstance(row, Schedule):
+        if not isinstance(row, Rule):
             return not (self._blocked and action in self._blocked) and self._make_all(row, action)
         if self._is_held(row, action):
             return False
-        world, readings = self.run.world, self.run.readings
+        run = self.run
+        world, readings = run.world, run.readings
         self.take(row, action)
-        if not self.run.findings:
-            self._note(action, world, readings)
-        self._is_over = bool(self.run.findings) or self.made >= self._most or self._until()
+        if run.findings:
+            self._is_over = True
+            return True
+        lane = self._lane or _lane_label(action)
+        if len(run.observed) > 1 or self._met.get(lane) == 1:
+            self._note(action, lane, world, readings)
+        self._is_over = self.made >= self._most or self._until()
         return True
 
-    def _note(self, step: Action, world: W, readings: CheckerState) -> None:
+    def _note(self, step: Action, lane: str, world: W, readings: CheckerState) -> None:
         """Store a checkpoint from before the step just taken, if its site is worth one."""
         moments, observed = self._pool.moments, self.run.observed
-        lane = self._lane or _lane_label(step)
         labels = [self._cause + lane] if self._met.get(lane) == 1 else []
         if len(observed) > 1:
             labels.append(observed[-1].sentence())
-        if not labels:
-            return
         for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
             held = tuple(self.held.items())
             before = Checkpoint(Run.resume(self.run), self.disturbances, held, step)
@@ -286,11 +315,12 @@ class DelayScheduler(Generic[W]):
         length, before = len(run.actions), (run.world, run.readings)
         self._roles.workers.add(actor_of(action))
         steps, world = row.steps(run.world, action), None
+        rule_of, parts = run.layer.rule_of, self._roles.parts
         while not run.findings:
             begin_step(action)
             try:
                 small = steps.send(world)  # type: ignore[arg-type]
-                part = run.layer.rule_of(small)
+                part = rule_of(small)
                 is_enabled = row.sure or run.layer.why_not(run.world, small) is None
             except StopIteration:
                 break
@@ -303,7 +333,7 @@ class DelayScheduler(Generic[W]):
                 self._is_over = bool(run.take(row, action))
                 break
             if isinstance(part, Rule):
-                self._roles.parts[part.action] = part
+                parts[part.action] = part
             if self._is_over or not self._make(part, small):
                 self._blocked.add(action)
                 return False
