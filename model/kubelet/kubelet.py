@@ -49,6 +49,7 @@ from wavetank.model.kubelet.stopping import (
     terminate,
     wind_down,
     with_its_end,
+    without_unfounded_stop,
 )
 from wavetank.model.machines.commands import Inspect, KillPod, Note, StartPod
 from wavetank.model.machines.machine import Machine, Sandbox
@@ -202,7 +203,11 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
             yield KillPod(uid, "evicted by the kubelet")
             yield Note(evolve(sandbox, state="stopped"))
         return None
+    if (resumed := without_unfounded_stop(pod, sandbox)) is not sandbox:
+        yield Note(sandbox := resumed)
     if sandbox.stops_since is None:
+        if sandbox.state == "stopped":  # for a deletion that the cache does not show yet
+            return None
         probed = (yield from probe(pod, sandbox, now)) if sandbox.is_known else sandbox
         sandbox = with_its_end(pod, after_resize(machine, pod, probed), now)
         if has_a_shut_gate(pod, machine.granted) != sandbox.gated:

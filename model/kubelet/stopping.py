@@ -91,6 +91,22 @@ def with_its_end(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
     return evolve(sandbox, stops_since=now, overdue=True, ready_since=since)
 
 
+def without_unfounded_stop(pod: Pod, sandbox: Sandbox) -> Sandbox:
+    """Return the sandbox running again if it is stopping for a reason that the pod does not show.
+
+    A restarted kubelet may list a version of the pod that predates its deletion or its deadline.
+    Containers that have been signalled still exit, and follow the restart policy.
+    """
+    if sandbox.stops_since is None:
+        is_unfounded = sandbox.state == "stopping"
+    else:
+        left = seconds_left(pod, sandbox, sandbox.stops_since)
+        is_unfounded = sandbox.overdue and sandbox.state != "stopped" and (left is None or left > 0)
+    if not is_unfounded:
+        return sandbox
+    return evolve(sandbox, state="running", stops_since=None, overdue=False)
+
+
 def wind_down(
     pod: Pod, sandbox: Sandbox, since: int, now: int
 ) -> Program[Ask, Any, Reconciled | None]:

@@ -10,7 +10,12 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.containers import has_started, should_start, started_containers
+from wavetank.invariants.kube.oracle.containers import (
+    has_started,
+    must_stop,
+    should_start,
+    started_containers,
+)
 from wavetank.invariants.kube.oracle.kubelet_syncs import (
     SyncStart,
     completed_syncs,
@@ -128,7 +133,7 @@ def _why_nothing_may_start(pod: Pod, sandbox: Sandbox | None) -> str:
     """Return why no container may start in this pod, as far as its sync could know, or ""."""
     if sandbox is None:
         return ""
-    if sandbox.evicted or sandbox.stops_since is not None:
+    if sandbox.evicted or (sandbox.stops_since is not None and must_stop(pod, sandbox, 0)):
         return "is being stopped by the kubelet"
     return "" if is_active(pod) else "is terminal or being deleted"
 

@@ -271,14 +271,21 @@ def _mirrors_an_earlier_run(plane: ControlPlane, pod: Pod) -> bool:
     return is_mirror and was_fault_injected(plane, "crash node")
 
 
-@transition("kube", source="Kubernetes documentation: Pod lifecycle", sees=(ApiEvent,), of=("Pod",))
+@transition(
+    "kube",
+    source="Kubernetes documentation: Pod lifecycle",
+    sees=(ApiEvent,),
+    of=("Pod",),
+    unless=ends_that_were_forgotten,
+)
 def restarts_are_not_forgotten(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """A container's restartCount never decreases.
 
-    The exception is a status write that the kubelet has abandoned. It has only a UID precondition,
-    so the API server may apply it after a later one.
+    One exception is a status write that the kubelet has abandoned. It has only a UID precondition,
+    so the API server may apply it after a later one. The other is a pod that a restarted kubelet
+    sets up again from a stale list, after it has removed the pod's containers.
     """
     for event, was, now in updated_objects(observed):
         if not isinstance(now, Pod) or event.by == f"kubelet-{now.spec.node_name}{GIVEN_UP}":
@@ -286,9 +293,10 @@ def restarts_are_not_forgotten(
         counts = {each.name: each.restart_count for each in container_statuses(was)}
         for each in container_statuses(now):
             if each.restart_count < counts.get(each.name, 0):
-                yield (
+                yield about(
+                    event.uid,
                     f"restartCount of container {each.name} in pod {event.key} decreased from "
-                    f"{counts[each.name]} to {each.restart_count}"
+                    f"{counts[each.name]} to {each.restart_count}",
                 )
 
 

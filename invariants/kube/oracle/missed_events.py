@@ -25,7 +25,7 @@ from wavetank.invariants.kube.oracle.names import (
     STATEFUL_SET_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import has_controller_uid
-from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.set_syncs import DAEMON_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.selection import selector_matches
@@ -195,23 +195,43 @@ def _controlling_workload(plane: ControlPlane, obj: Any) -> Any:
 def ends_that_were_forgotten(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
-    """The UIDs of terminal pods that a kubelet still sees as active.
+    """The UIDs of pods that a kubelet may run or reject again, from an outdated version of them.
 
-    This happens after a node loses power. It also happens after a kubelet crash, for pods that the
-    kubelet had rejected and that therefore left nothing on the node, and for pods that it rejects
-    at startup: ``HandlePodAdditions`` skips admission only if the listed pod is terminal.
+    This happens to terminal pods after a node loses power. It also happens after a kubelet crash,
+    if its first list is stale (kubernetes issue 59848).
     """
     if seen.process[:8] != "kubelet-":
         return uids
     if not seen.memory.has_begun:
-        rejected = after.processes[seen.process].memory.refused
-        known = {uid for uid in before.machines[seen.process[8:]].pods if uid not in rejected}
-        ended = {pod.metadata.uid for pod in after.objects(Pod.kind) if is_terminal(pod)}
-        listed = {pod.metadata.uid for pod in seen.view.list(Pod) if not is_terminal(pod)}
-        uids |= (ended & listed) - known
+        uids = uids.union(_lost_in_a_stale_list(before, seen, after))
     if not was_fault_injected(after, "crash node"):
         return uids
     key = str(seen.key)
     pod, shown = after.object(Pod.kind, key), seen.view.get(Pod, key)
     is_stale = pod is not None and shown is not None and is_terminal(pod) and not is_terminal(shown)
     return uids | {pod.metadata.uid} if is_stale else uids
+
+
+def _lost_in_a_stale_list(
+    before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> Iterator[str]:
+    """Yield the pods whose progress neither a starting kubelet's list nor its node will show.
+
+    The kubelet removes the containers of a pod that is not listed. A pod that has ended may have
+    none left, or be rejected: ``HandlePodAdditions`` skips admission only for terminal pods.
+    """
+    machine, rejected = (
+        before.machines[seen.process[8:]],
+        after.processes[seen.process].memory.refused,
+    )
+    for pod in after.objects(Pod.kind):
+        if pod.spec.node_name != machine.name:
+            continue
+        uid, listed = pod.metadata.uid, seen.view.get(Pod, key_of(pod))
+        if listed is None or listed.metadata.uid != uid:
+            if pod.status.start_time is not None:
+                yield uid
+        elif uid not in machine.pods or uid in rejected:
+            has_ended = is_terminal(pod) and not is_terminal(listed)
+            if has_ended or (is_deleting(pod) and is_active(listed)):
+                yield uid
