@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
     may_have_missed_node_update,
     target_node,
 )
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import (
     REVISION_HASH_LABEL,
     SCHEDULER_PROCESS,
@@ -93,11 +94,17 @@ def _rejects_surge_pod(plane: ControlPlane, owner: DaemonSet, pods: list[Pod]) -
     source="DaemonSet documentation",
     within=rounds_to_converge,
     needs=runs_controllers(DAEMON_SET_CONTROLLER, SCHEDULER_PROCESS),
+    ghosts=(unwoken,),
 )
-def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
-    """A DaemonSet eventually has one up-to-date pod on each eligible node, and none elsewhere."""
+def daemons_are_on_every_node(
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
+) -> Iterator[str]:
+    """A DaemonSet eventually has one up-to-date pod on each eligible node, and none elsewhere.
+
+    Kubernetes does not replace an adopted pod that is lost while the cache shows it as an orphan.
+    """
     for owner in plane.objects(DaemonSet.kind):
-        if is_deleting(owner):
+        if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in asleep:
             continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
         # A pod that a finalizer holds before it ever ran occupies its node, and stalls an update.

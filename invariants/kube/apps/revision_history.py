@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     kept_replica_sets,
     owned_replica_sets,
 )
-from wavetank.invariants.kube.oracle.set_syncs import unseen_revisions
+from wavetank.invariants.kube.oracle.set_syncs import revision_data, unseen_revisions
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
@@ -108,6 +108,20 @@ def _revision_images(revision: ControllerRevision) -> list[str]:
     return [each["image"] for each in revision.data["spec"]["template"]["spec"]["containers"]]
 
 
+def _has_foreign_revision(
+    plane: ControlPlane, owner: StatefulSet | DaemonSet, owned: list[ControllerRevision]
+) -> bool:
+    """Return whether a revision that the workload does not own has its name and current template.
+
+    Such a revision is reused as it is (``snapshot`` in update.go, ``CreateControllerRevision``).
+    """
+    data = revision_data(owner.spec.template)
+    return any(
+        each.data == data and each not in owned and key_of(each).rpartition("-")[0] == key_of(owner)
+        for each in plane.objects(ControllerRevision.kind)
+    )
+
+
 def _check_controller_revisions(
     plane: ControlPlane, owner: StatefulSet | DaemonSet
 ) -> Iterator[str]:
@@ -150,18 +164,12 @@ def _check_controller_revisions(
             f"{format_count(len(old), 'old ControllerRevision')}, exceeding "
             f"revisionHistoryLimit={limit}"
         )
+    if _has_foreign_revision(plane, owner, revisions):
+        return
     labels = owner.spec.template.metadata.labels
     images = [container.image for container in owner.spec.template.spec.containers]
     newest_template = newest.data["spec"]["template"]
     if _revision_images(newest) != images:
-        # A revision left by a deleted owner of the same name is reused as is (``snapshot`` in
-        # update.go).
-        name, every = f"{key_of(owner)}-", plane.objects(ControllerRevision.kind)
-        leftovers = (
-            each for each in every if each not in revisions and key_of(each).startswith(name)
-        )
-        if images in map(_revision_images, leftovers):
-            return
         yield (
             f"ControllerRevision {key_of(newest)} is the newest revision of {owner.kind} "
             f"{key_of(owner)}, but its images differ from the current pod template"

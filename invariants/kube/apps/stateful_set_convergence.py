@@ -36,7 +36,7 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     stale_claim,
     updated_ordinals,
 )
-from wavetank.invariants.kube.oracle.volumes import claim_keys
+from wavetank.invariants.kube.oracle.volumes import claim_keys, has_volume_binder
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -129,9 +129,21 @@ def _is_obstructed(plane: ControlPlane, owner: StatefulSet) -> bool:
             if claim is not None and is_deleting(claim):
                 return True
     return any(
-        any(_missing_claims(owner, pod)) or (is_deleting(pod) and pod.metadata.finalizers)
+        any(_missing_claims(owner, pod))
+        or (is_deleting(pod) and pod.metadata.finalizers)
+        or _has_lost_a_claim(plane, pod)
         for pod in pods.values()
     )
+
+
+def _has_lost_a_claim(plane: ControlPlane, pod: Pod) -> bool:
+    """Return whether the pod cannot start, because a claim was deleted after it was scheduled.
+
+    No claim event enqueues a StatefulSet, so that claim is not recreated until the next sync.
+    """
+    if is_ready(pod) or not has_volume_binder(plane):
+        return False
+    return any(plane.object(PersistentVolumeClaim.kind, key) is None for key in claim_keys(pod))
 
 
 def _has_template(pod: Pod, owner: StatefulSet) -> bool:

@@ -199,10 +199,17 @@ def current_revision(sync: Sync) -> ControllerRevision | None:
 
 
 def _daemon_sets_with_freed_name(plane: ControlPlane, seen: ApiEvent) -> list[DaemonSet]:
-    """Return the DaemonSet that a deleted revision is named after, unless it controlled that."""
+    """Return the DaemonSet that a deleted revision is named after, unless it must be enqueued.
+
+    That requires it to control the revision, both in the store and in the controller's cache.
+    """
     owner = plane.object(DaemonSet.kind, seen.key.rpartition("-")[0])
-    is_freed = seen.verb == "deleted" and owner and not is_controlled_by(seen.obj, owner)
-    return [owner] if is_freed else []
+    if seen.verb != "deleted" or owner is None:
+        return []
+    informer = plane.informers.get(REVISION, FrozenMap()).get(DAEMON_SET_CONTROLLER)
+    shown = seen if informer is None else informer.objects.get(seen.key)
+    is_noticed = shown and all(is_controlled_by(each.obj, owner) for each in (seen, shown))
+    return [] if is_noticed else [owner]
 
 
 @ghost(
@@ -218,7 +225,7 @@ def unseen_revisions(
     """The UIDs of the workloads whose last sync did not know all changes to the revisions.
 
     No ControllerRevision event enqueues a StatefulSet (``stateful_set.go``). A DaemonSet misses the
-    deletion of an orphan that had the name of its next revision (``deleteHistory``).
+    deletion of a revision that its cache lacks or shows as an orphan (``deleteHistory``).
     """
     kind = ControllerRevision.kind
     if isinstance(seen, ApiEvent):
