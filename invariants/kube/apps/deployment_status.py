@@ -163,7 +163,9 @@ def a_deployment_sync_reports_its_progress(
     expected = "unset" if reason is None else f"{_STATUS_BY_REASON.get(reason, 'True')} ({reason})"
     if _describe(found) != expected:
         yield f"{seen.sentence()}, with Progressing={_describe(found)}; expected {expected}"
-    elif sync.creates and sync.answers[0].response.ok and found and status.updated_replicas:
+    elif sync.owner.spec.progress_deadline_seconds == NO_DEADLINE:
+        return  # a creation then writes no status, which may keep an earlier condition
+    elif sync.creates and sync.answers[0].response.ok and status.updated_replicas:
         yield f"{seen.sentence()}, but still counts the previous template's pods as updated"
     elif found is not None and reason == UPDATED and has_progressed(sync.owner.status, status):
         if (
