@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.claims import (
     SELECTED_NODE_ANNOTATION,
     StorageObjects,
     access_modes,
+    claim_reference,
 )
 from wavetank.invariants.kube.oracle.claims import VOLUME as VOLUME
 from wavetank.invariants.kube.oracle.claims import (
@@ -26,7 +27,7 @@ from wavetank.invariants.kube.oracle.filters import PlacedPods
 from wavetank.invariants.kube.oracle.names import BINDER_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.step_diff import depends_on
-from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -92,6 +93,8 @@ def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]
     storage = StorageObjects.of(plane) if has_volume_binder(plane) else None
     if storage and BINDER_CONTROLLER not in plane.processes and unbound_claims(storage, pod):
         return []
+    if storage and any(_has_void_reservation(storage, e) for e in unbound_claims(storage, pod)):
+        return []
     placed = [
         (each, each.spec.node_name)
         for each in plane.objects(Pod.kind)
@@ -103,6 +106,16 @@ def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]
         if find_volume_conflict(storage, pod, node, placed) is None
         and not is_volume_fit_uncertain(storage, pod, node, placed)
     ]
+
+
+def _has_void_reservation(storage: StorageObjects, claim: Any) -> bool:
+    """Return whether the claim's reserved volume was deleted or edited, so that it cannot bind.
+
+    The scheduler then waits for that binding until its timeout, in each attempt.
+    """
+    reference = key_of(claim), claim.metadata.uid
+    is_reserved = reference in map(claim_reference, storage.volumes.values())
+    return is_reserved and not storage.reserved_for(claim)
 
 
 def unbound_claims(storage: StorageObjects, pod: Pod) -> list[Any]:

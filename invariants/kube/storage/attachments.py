@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, history, transition
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import machines, stored, was_fault_injected
 from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
@@ -23,6 +24,7 @@ from wavetank.model.client.observed import Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.machine import Machine
 from wavetank.model.world import Action
 
 BINDER, ATTACH_DETACH_CONTROLLER = "persistentvolume-binder-controller", "attachdetach-controller"
@@ -39,6 +41,16 @@ Unneeded = FrozenMap[tuple[str, str], int]
 def attached_volumes(node: Node) -> set[str]:
     """Return the names in the node's volumesAttached status."""
     return {each["name"] for each in node.status.rest.get("volumesAttached") or ()}
+
+
+def volumes_in_use(node: Node) -> set[str]:
+    """Return the names in the node's volumesInUse status."""
+    return set(node.status.rest.get("volumesInUse") or ())
+
+
+def claimed_volumes(machine: Machine) -> set[str]:
+    """Return the volumes that the kubelet has mounted or is about to mount."""
+    return {name for sandbox in machine.pods.values() for name in sandbox.volumes}
 
 
 def _needed_volumes(pods: Iterable[Pod], view: Any) -> dict[str, set[str]]:
@@ -203,11 +215,27 @@ def a_volume_of_one_node_is_attached_once(
             )
 
 
+def unlisted_too_late(seen: ApiEvent, after: ControlPlane) -> set[str]:
+    """Return the volumes that a kubelet's write removes from volumesInUse while a pod has them.
+
+    This race is a limit of the model: a real kubelet mounts only after its next status update.
+    """
+    if not seen.by.startswith(KUBELET_PREFIX) or seen.key not in after.machines:
+        return set()
+    unlisted = volumes_in_use(seen.before or seen.obj) - volumes_in_use(seen.obj)
+    return unlisted and unlisted & claimed_volumes(after.machines[seen.key])
+
+
 @trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
 def detached_while_mounted(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Iterator[str]:
-    """The volumes that were force-detached, or whose Node object was deleted."""
+    """The volumes that were force-detached, or whose Node object was deleted.
+
+    Also those that the next pod had claimed when a kubelet's report of their unmount arrived.
+    """
+    if seen.kind == Node.kind and seen.verb == "updated":
+        yield from unlisted_too_late(seen, after)
     if seen.kind == Node.kind and seen.verb == "deleted":
         yield from attached_volumes(seen.obj)
     elif seen.kind == Node.kind and seen.before and seen.before.status.ready != "True":

@@ -18,6 +18,9 @@ from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
     attached_volumes,
+    claimed_volumes,
+    unlisted_too_late,
+    volumes_in_use,
 )
 from wavetank.invariants.triggers import about, trigger
 from wavetank.model.api.kinds import store_key
@@ -30,15 +33,6 @@ from wavetank.model.machines.machine import Machine
 from wavetank.model.world import Action
 
 SOURCE = "pkg/kubelet/volumemanager: GetVolumesInUse, MarkVolumesAsReportedInUse"
-
-
-def _volumes_in_use(node: Node) -> set[str]:
-    return set(node.status.rest.get("volumesInUse") or ())
-
-
-def _claimed_volumes(machine: Machine) -> set[str]:
-    """Return the volumes that the kubelet has mounted or is about to mount."""
-    return {name for sandbox in machine.pods.values() for name in sandbox.volumes}
 
 
 def _mounted_volumes(machine: Machine) -> dict[str, str]:
@@ -58,20 +52,19 @@ def safe_detach_was_bypassed(
     """The volumes, as ``node/volume``, that left a Node's status outside of the protocol.
 
     The Node was deleted, another client edited its status, or the volume was force-detached. Or a
-    kubelet's report of an unmount arrived after the next pod had claimed the volume. That last race
-    is a limit of the model: a real kubelet mounts only after its next status update.
+    kubelet's report of an unmount arrived after the next pod had claimed the volume.
     """
     if seen.kind != Node.kind or seen.verb == "created":
         return
     was, now = seen.before or seen.obj, seen.obj
     detached = attached_volumes(was) - attached_volumes(now)
-    unlisted = _volumes_in_use(was) - _volumes_in_use(now)
+    unlisted = volumes_in_use(was) - volumes_in_use(now)
     if seen.verb == "deleted":
-        lost = attached_volumes(was) | _volumes_in_use(was)
+        lost = attached_volumes(was) | volumes_in_use(was)
     elif seen.by.startswith(ATTACH_DETACH_CONTROLLER):
         lost = set() if was.status.ready == "True" else detached
     elif seen.by.startswith(KUBELET_PREFIX) and seen.key in after.machines:
-        lost = unlisted & _claimed_volumes(after.machines[seen.key])
+        lost = unlisted_too_late(seen, after)
     else:
         lost = detached | unlisted
     yield from (f"{seen.key}/{name}" for name in lost)
@@ -93,7 +86,7 @@ def a_mounted_volume_is_attached_and_in_use(plane: ControlPlane) -> Iterator[str
         node = plane.object(Node.kind, name) if mounted else None
         if node is None:
             continue
-        lists = {"volumesAttached": attached_volumes(node), "volumesInUse": _volumes_in_use(node)}
+        lists = {"volumesAttached": attached_volumes(node), "volumesInUse": volumes_in_use(node)}
         for field, listed in lists.items():
             for volume in sorted(mounted.keys() - listed):
                 yield about(
@@ -122,7 +115,7 @@ def a_volume_is_in_use_until_it_is_unmounted(
         if entry is None or request.resource_version not in (None, entry.mod_revision):
             continue
         mounted = _mounted_volumes(after.machines[name])
-        unlisted = _volumes_in_use(entry.value) - _volumes_in_use(request.obj)
+        unlisted = volumes_in_use(entry.value) - volumes_in_use(request.obj)
         for volume in sorted(unlisted & mounted.keys()):
             yield (
                 f"{seen.sentence()}: it removes volume {volume} from volumesInUse, although pod "
@@ -138,5 +131,5 @@ def an_unmounted_volume_is_no_longer_in_use(plane: ControlPlane) -> Iterator[str
             machine.attaches and not machine.gone and KUBELET_PREFIX + name in plane.processes
         )
         node = plane.object(Node.kind, name) if is_managed else None
-        for volume in sorted(_volumes_in_use(node) - _claimed_volumes(machine)) if node else ():
+        for volume in sorted(volumes_in_use(node) - claimed_volumes(machine)) if node else ():
             yield f"volume {volume} is still in volumesInUse of node {name}, but is not mounted"
