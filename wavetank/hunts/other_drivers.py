@@ -13,6 +13,7 @@ from typing import Any, Protocol
 
 import attrs
 
+from wavetank.drivers.overhead import rare_collections, skip_own_constants
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.fault_filter import fault_names
 from wavetank.invariants.checker import Checker
@@ -153,6 +154,7 @@ def _run_hypothesis(
             meter.count(each)
             if each.findings or meter.spent():
                 raise _StopHypothesis(each)
+        skip_own_constants()  # runs import further modules
 
     endless = settings(
         max_examples=10**9,
@@ -164,11 +166,13 @@ def _run_hypothesis(
         backend=BACKEND if kind == "backend" else "hypothesis",
     )
     given = (checker.layer, config, checker.invariants)
+    skip_own_constants()
     try:
-        if kind == "binary":
-            seed(number)(endless(binary_test(*given, on_run=on_run)))()
-        else:
-            run_machine(seed(number)(machine_for(*given, on_run=on_run)), endless)
+        with rare_collections():
+            if kind == "binary":
+                seed(number)(endless(binary_test(*given, on_run=on_run)))()
+            else:
+                run_machine(seed(number)(machine_for(*given, on_run=on_run)), endless)
     except _StopHypothesis as over:
         last: Run[Any] = over.args[0]
         return last if last.findings else None

@@ -80,6 +80,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("tank_invariants", "Use tank_with instead", type="linelist", default=[])
 
 
+def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
+    """Keep pytest from rewriting the assertions of all of wavetank, as it would for any plugin.
+
+    That takes seconds wherever its cache is empty. The private attribute is optional.
+    """
+    hook = getattr(early_config.pluginmanager, "rewrite_hook", None)
+    getattr(hook, "_must_rewrite", set()).discard("wavetank")
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Load the user's extensions before collection.

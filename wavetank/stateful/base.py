@@ -6,6 +6,7 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from difflib import get_close_matches
+from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
 import attrs
@@ -15,21 +16,22 @@ from hypothesis.control import cleanup, current_build_context, currently_in_test
 from hypothesis.stateful import precondition, rule
 
 from wavetank.defects.bank import defect_named, put_back
+from wavetank.drivers.overhead import rare_collections, skip_own_constants
 from wavetank.drivers.scripted_machine import ScriptedMachine, without_shrinking
-from wavetank.drivers.scripts import Failure, Span
+from wavetank.drivers.scripts import Failure, InvalidScript, Script, Span
 from wavetank.model.same import once
 from wavetank.model.world import Action, Row
 from wavetank.runs.calm import run_calm_phase
 from wavetank.runs.run import Run, why_not_enabled
 from wavetank.stateful.budgets import grant_fault
-from wavetank.stateful.setup import Setup, set_up
-from wavetank.stateful.statistics import count_run
+from wavetank.stateful.setup import Setup, set_up, without_checks
+from wavetank.stateful.statistics import count_run, count_scenario
 from wavetank.support.errors import BadInput, did_you_mean
 from wavetank.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.variants.restrictions import fault_named
 
 if TYPE_CHECKING:
-    from wavetank.stateful.generated import GeneratedStarts
+    from wavetank.stateful.generated import GeneratedStarts, Start
 
 W = TypeVar("W")
 
@@ -54,7 +56,9 @@ def _generated_starts(machine: Any, setup: Setup) -> GeneratedStarts:
     from wavetank.stateful.generated import GeneratedStarts
 
     assert setup.generates is not None
-    return GeneratedStarts(setup, setup.generates, machine.clusters)
+    count = partial(count_scenario, machine, setup)
+    own_checks = machine._fails_own_checks if machine._screens_own_invariants() else None
+    return GeneratedStarts(setup, setup.generates, machine.clusters, count, own_checks)
 
 
 class ModelMachine(ScriptedMachine[W]):
@@ -108,15 +112,18 @@ class ModelMachine(ScriptedMachine[W]):
     def __init__(self) -> None:
         super().__init__()
         context = current_build_context() if currently_in_test_context() else None
-        if self.defect is not None and context is not None and not self._is_replay:
-            injection = ExitStack()
-            cleanup(injection.close)
-            injection.enter_context(put_back(defect_named(self.defect)))
+        if context is not None and not self._is_replay:
+            stack = ExitStack()
+            cleanup(stack.close)
+            stack.enter_context(rare_collections())
+            if self.defect is not None:
+                stack.enter_context(put_back(defect_named(self.defect)))
         self._setup = shared = self._setup_for(getattr(context, "wrapped_test", None))
         self._opening: tuple[Action, ...] = ()
         if shared.generates is not None:
             self._starts = _generated_starts(type(self), shared)
             if self._start is None and context is not None and not self._is_replay:
+                skip_own_constants()
                 self._start = self._starts.draw(context.data.draw)
                 self._opening = self._start.opening
             elif isinstance(self._start, shared.start.layer.config):
@@ -128,6 +135,8 @@ class ModelMachine(ScriptedMachine[W]):
         if context is not None and not self._is_replay and not getattr(context, "is_final", False):
             cleanup(lambda: count_run(type(self), self._setup, self.tank, self._steps_before_calm))
         self._steps_before_calm: int | None = None
+        if not self._is_replay:
+            skip_own_constants()
 
     @classmethod
     def _setup_for(cls, test: object) -> Setup:
@@ -156,6 +165,24 @@ class ModelMachine(ScriptedMachine[W]):
     def _simpler_starts(self, failure: Failure) -> Iterator[tuple[str, Any]]:
         if self._setup.generates is not None and failure.start is not None:
             yield from self._starts.simpler(failure.start, removes_objects=failure.is_built_in)
+
+    @classmethod
+    def _screens_own_invariants(cls) -> bool:
+        """Return whether screened scenarios are also checked with the user's invariants.
+
+        Each needs a new instance, which users' set-up and ``teardown`` code would not expect.
+        """
+        is_plain = cls.__init__ is ModelMachine.__init__ and cls.teardown is ModelMachine.teardown
+        return is_plain and bool(cls._definitions.invariants) and not cls.has_own_rules()
+
+    @classmethod
+    def _fails_own_checks(cls, start: Start) -> bool:
+        """Return whether one of the user's invariants fails during an opening."""
+        start = attrs.evolve(start, setup=without_checks(start.setup))
+        try:
+            return cls.replay_script(Script(start.opening, start=start))[0] is not None
+        except InvalidScript:
+            return False
 
     def _play_opening(self) -> bool:
         """Take the opening's actions, once. Return whether the built-in rules may add others."""

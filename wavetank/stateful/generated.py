@@ -1,8 +1,11 @@
 """Starts of a Kubernetes machine that has no manifests: a generated cluster and an opening.
 
 The opening is a list of actions that the machine takes before its first built-in rule. It comes
-from a seed of the shipped corpus, or from a few random phrases. Everything follows from
-Hypothesis's draws, so a failure repeats from its example database.
+from a seed of the shipped corpus, or from a few random phrases.
+
+Between its runs, a machine without a ``clusters`` strategy also screens scenarios as a hunt does.
+One that fails is written into the draws of the next run, and becomes its opening. Every run thus
+follows from its own draws, and a failure repeats from the example database.
 """
 
 from __future__ import annotations
@@ -14,34 +17,41 @@ from random import Random
 from typing import Any
 
 from attrs import evolve, frozen
-from hypothesis import reject
+from hypothesis import reject, settings
 from hypothesis import strategies as st
 
+from wavetank.drivers.overhead import skip_own_constants, untimed
 from wavetank.generation.choices import Recipe
 from wavetank.generation.clusters import Cluster, build_cluster
+from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
 from wavetank.scenarios.phrases import PhraseWriter
 from wavetank.scenarios.player import Player
-from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
 from wavetank.scenarios.shrink import shrink_scenario, simpler_recipes
+from wavetank.stateful.scenario_draws import Draw, read_scenario, write_scenario
+from wavetank.stateful.screening import Screening
 from wavetank.stateful.setup import Setup, starting_with
 from wavetank.strategies.definitions import generated_clusters
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import Restrictions
 
-SEEDS_PER_RUN = 8
-"""Number of seeds that one run checks with the built-in invariants before it continues from one.
+SCREENED_STEPS_PER_RULE = 20
+"""Steps of scenarios that a test screens for each rule that its settings allow."""
 
-Playing a seed costs much less than the rest of a run does.
-"""
+SEED_OPENING_SHARE = 0.75
+"""Fraction of the runs that continue a seed. The others draw a cluster."""
+
+FAILURE_ATTEMPTS = 3
+"""Number of runs that are given a failing scenario, because Hypothesis may abandon one."""
 
 STARTS_KEPT = 16
 """Number of recent starts that are cached. Hypothesis repeats the first draws of recent runs."""
 
-Draw = Callable[[st.SearchStrategy[Any]], Any]
+_KEY_BYTES = 8
 
 
 @frozen(eq=False)
@@ -60,27 +70,43 @@ class Start:
 
 
 class GeneratedStarts:
-    """Draws the starts of one test. ``clusters`` is the user's own strategy, or None."""
+    """Draws the starts of one test.
+
+    - ``clusters``: the user's own strategy, or None.
+    - ``count``: called with the run of each screened scenario.
+    - ``fails_own_checks``: returns whether an opening violates one of the machine's own invariants.
+      None if they are not screened.
+    """
 
     def __init__(
-        self, base: Setup, restrictions: Restrictions, clusters: st.SearchStrategy[Any] | None
+        self,
+        base: Setup,
+        restrictions: Restrictions,
+        clusters: st.SearchStrategy[Any] | None,
+        count: Callable[[Run[Any]], None] = lambda run: None,
+        fails_own_checks: Callable[[Start], bool] | None = None,
     ) -> None:
         self._base, self._restrictions, self._clusters = base, restrictions, clusters
+        self._count, self._fails_own_checks = count, fails_own_checks
         self._layer = base.start.layer
         self._has_scripts = self._layer.config is KubeConfig
-        self._passed: set[Scenario] = set()
-        self._from_seeds = lru_cache(STARTS_KEPT)(self._start_from_seeds)
+        self._screens = fails_own_checks is not None or any(
+            each.kind is not Kind.SOMETIMES for each in base.start.checker.invariants
+        )
+        self._screening: Screening | None = None
+        self._steps_due = 0
+        self._failing: list[Scenario] = []
+        self._error: Exception | None = None
+        self._plans: dict[bytes, Scenario | Exception | None] = {}
+        self._from_seed = lru_cache(STARTS_KEPT)(self._start_from_seed)
+        self._from_failure = lru_cache(1)(self._start_from_failure)
 
     def draw(self, draw: Draw) -> Start:
         """Draw a start. A cluster that cannot meet the machine's options is rejected."""
-        seeds = shipped_seeds() if self._has_scripts and self._clusters is None else ()
-        if seeds and draw(st.integers(0, 3)):
-            group = st.integers(0, (len(seeds) - 1) // SEEDS_PER_RUN)
-            first = SEEDS_PER_RUN * min(draw(group), draw(group))  # the best seeds come first
-            chosen = seeds[first : first + SEEDS_PER_RUN]
-            start = self._from_seeds(chosen, draw(st.sampled_from(chosen)), draw(st.booleans()))
+        if self._has_scripts and self._clusters is None:
+            start = self._draw_scenario(draw)
         else:
-            start = self._start_from_phrases(self._draw_cluster(draw), draw(st.integers(0, 0xFFFF)))
+            start = self._draw_phrases(draw)
         if start is None:
             reject()
         return start
@@ -102,6 +128,56 @@ class GeneratedStarts:
                 smaller = evolve(cluster, **{part: items[:at] + items[at + 1 :]})
                 if smaller.nodes and (setup := self._setup_of(smaller)):
                     yield f"{part} {at} {items[at].metadata.name}", Start(setup)
+
+    def _draw_scenario(self, draw: Draw) -> Start | None:
+        """Draw a key for the run, and return the failure that screening gave it, or any start.
+
+        Hypothesis requires equal draws to have equal effects, so each key keeps its first plan.
+        """
+        key = draw(st.binary(min_size=_KEY_BYTES, max_size=_KEY_BYTES))
+        if key not in self._plans:
+            self._plans[key] = self._screen(key)
+        self._steps_due += SCREENED_STEPS_PER_RULE * settings().stateful_step_count
+        scenario = self._plans[key]
+        if isinstance(scenario, Exception):
+            raise scenario
+        if scenario is None:
+            scenario = read_scenario(draw)
+        else:
+            write_scenario(draw, scenario)
+        if scenario is not None:
+            return self._from_failure(scenario.to_json())
+        random, seeds = Random(key), shipped_seeds()
+        if any(key) and seeds and random.random() < SEED_OPENING_SHARE:
+            rank = min(random.choices(range(len(seeds)), k=2))
+            return self._from_seed(seeds[rank], random.random() < 0.5)
+        return self._draw_phrases(draw)
+
+    def _screen(self, key: bytes) -> Scenario | Exception | None:
+        """Screen the steps due for the earlier runs. Return a failing scenario, or an error.
+
+        None are due in a test's first run, which is the one that replays a stored failure.
+        """
+        if self._screens and self._steps_due and not self._failing and self._error is None:
+            if self._screening is None:
+                self._screening = Screening(self._base.start.checker, self._adapt, Random(key))
+            try:
+                with untimed():
+                    found = self._screening.find_failure(self._steps_due, self._fails)
+                self._failing = [] if found is None else [found] * FAILURE_ATTEMPTS
+            except Exception as error:  # from a user's extension; it must recur in the replay
+                self._error = error
+            skip_own_constants()
+        return self._failing.pop() if self._failing else self._error
+
+    def _fails(self, outcome: Outcome) -> bool:
+        self._count(outcome.run)
+        if outcome.run.findings or self._fails_own_checks is None:
+            return bool(outcome.run.findings)
+        return self._fails_own_checks(self._start_of(outcome))
+
+    def _draw_phrases(self, draw: Draw) -> Start | None:
+        return self._start_from_phrases(self._draw_cluster(draw), draw(st.integers(0, 0xFFFF)))
 
     def _draw_cluster(self, draw: Draw) -> Cluster:
         if self._clusters is None:
@@ -146,22 +222,25 @@ class GeneratedStarts:
 
         return self._opened(cluster, play)
 
-    def _start_from_seeds(
-        self, seeds: tuple[Scenario, ...], chosen: Scenario, stops_halfway: bool
-    ) -> Start | None:
-        """Return the start of the first seed that fails, or else that of ``chosen``."""
-        search = ScenarioSearch(self._base.start.checker, Random(0), adapt=self._adapt)
-        for seed in (each for each in seeds if each not in self._passed):
-            outcome = search.play(seed)
-            if outcome is not None and outcome.run.findings:
-                run = shrink_scenario(outcome, self._adapt)
-                return Start(starting_with(self._base, run.config), None, tuple(run.actions), True)
-            self._passed.add(seed)
-
+    def _start_from_seed(self, seed: Scenario, stops_halfway: bool) -> Start | None:
         def play(player: Player) -> None:
-            for command in chosen.script[
-                : (len(chosen.script) + 1) // 2 if stops_halfway else None
-            ]:
+            for command in seed.script[: (len(seed.script) + 1) // 2 if stops_halfway else None]:
                 player.play(command)
 
-        return self._opened(build_cluster(chosen.recipe), play)
+        return self._opened(build_cluster(seed.recipe), play)
+
+    def _start_from_failure(self, text: str) -> Start | None:
+        """Return the start that plays a whole scenario, shrunk if a built-in invariant fails."""
+        search = ScenarioSearch(self._base.start.checker, Random(0), adapt=self._adapt)
+        with untimed():
+            outcome = search.play(Scenario.from_json(text))
+            if outcome is None or not outcome.run.findings:
+                return None if outcome is None else self._start_of(outcome)
+            run = shrink_scenario(outcome, self._adapt)
+        return Start(starting_with(self._base, run.config), None, tuple(run.actions), True)
+
+    def _start_of(self, outcome: Outcome) -> Start:
+        """Return the start whose opening is a scenario's run, including its calm phase."""
+        run = outcome.run
+        opening = (*run.actions, *(run.calm.actions if run.calm else ()))
+        return Start(starting_with(self._base, run.config), outcome.scenario.recipe, opening)

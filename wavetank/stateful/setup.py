@@ -126,6 +126,12 @@ def starting_with(setup: Setup, config: Any) -> Setup:
     )
 
 
+def without_checks(setup: Setup) -> Setup:
+    """Return the set-up whose runs check no built-in invariant."""
+    start = Run(setup.start.layer, setup.start.config, setup.unchecked)
+    return evolve(setup, start=start, known=StepCache())
+
+
 def _generates_clusters(machine: Any, defect: Defect | None) -> bool:
     """Return whether each run draws its cluster, because nothing else defines one.
 

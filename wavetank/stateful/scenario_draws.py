@@ -1,0 +1,51 @@
+"""Stores a scenario in a test case's choices, so that Hypothesis can replay it in a new process.
+
+A draw from a range with one value records that value. A replay makes the same draw from the whole
+range, and Hypothesis returns what was recorded. The example database and ``@reproduce_failure``
+therefore hold the scenario itself, and depend neither on the search nor on the seed corpus.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Callable
+from typing import Any
+
+from hypothesis import strategies as st
+
+from wavetank.scenarios.seed_corpus import Scenario
+
+Draw = Callable[[st.SearchStrategy[Any]], Any]
+
+_TAG = b"scenario"
+"""The start of the header, which Hypothesis will not generate by chance."""
+
+_LENGTH_BYTES = 2
+_CHUNK_BYTES = 64
+
+
+def write_scenario(draw: Draw, scenario: Scenario) -> None:
+    """Make the draws that :func:`read_scenario` reads as ``scenario``."""
+    data = zlib.compress(scenario.to_json().encode())
+    header = _TAG + len(data).to_bytes(_LENGTH_BYTES)
+    chunks = (data[at : at + _CHUNK_BYTES] for at in range(0, len(data), _CHUNK_BYTES))
+    for value in map(int.from_bytes, (header, *chunks)):
+        draw(st.integers(value, value))
+
+
+def read_scenario(draw: Draw) -> Scenario | None:
+    """Return the scenario of a test case that is being replayed, or None if it has none."""
+
+    def read(size: int) -> bytes:
+        value: int = draw(st.integers(0, 256**size - 1))
+        return value.to_bytes(size)
+
+    header = read(len(_TAG) + _LENGTH_BYTES)
+    if not header.startswith(_TAG):
+        return None
+    length = int.from_bytes(header.removeprefix(_TAG))
+    data = b"".join(read(min(_CHUNK_BYTES, length - at)) for at in range(0, length, _CHUNK_BYTES))
+    try:
+        return Scenario.from_json(zlib.decompress(data).decode())
+    except zlib.error:  # Hypothesis has mutated the choices
+        return None

@@ -1,0 +1,63 @@
+"""The scenario search that a machine with generated clusters runs between its test cases.
+
+It is the search of a ``kube`` hunt: each shipped seed once, roughly by rank, and then new
+scenarios. Hypothesis cannot choose in that order, because its test cases are independent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from contextlib import contextmanager
+from random import Random
+from typing import Any
+
+from wavetank.conditions.recording import Probes, record_conditions
+from wavetank.hunts.scenario_runs import FEEDBACK_PACKAGES, shuffled_seeds
+from wavetank.invariants.checker import Checker
+from wavetank.runs.run import forget_initial_states
+from wavetank.scenarios.search import Outcome, ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+
+MIN_GUIDED_STEPS = 4000
+"""Fewest steps in one batch of new scenarios. Starting to record conditions is slow."""
+
+
+class Screening:
+    """One test's search, which advances in batches. ``adapt`` is as in :class:`ScenarioSearch`."""
+
+    def __init__(self, checker: Checker[Any], adapt: Callable[[Any], Any], random: Random) -> None:
+        self._seeds = iter(shuffled_seeds(random))
+        self._played = ScenarioSearch(checker, random, adapt=adapt)
+        guided = ScenarioSearch(checker, random, self._take_conditions, adapt)
+        guided.offer(shipped_seeds())
+        self._new = guided.explore()
+        self._probes: Probes | None = None
+        self._steps = 0
+
+    def find_failure(self, steps: int, fails: Callable[[Outcome], bool]) -> Scenario | None:
+        """Continue until the test has played ``steps`` in all. Return a scenario that ``fails``."""
+        found = self._first_failure(filter(None, map(self._played.play, self._seeds)), steps, fails)
+        if found is None and steps - self._steps >= MIN_GUIDED_STEPS:
+            with self._recording():
+                return self._first_failure(self._new, steps, fails)
+        return found
+
+    def _first_failure(
+        self, outcomes: Iterator[Outcome], steps: int, fails: Callable[[Outcome], bool]
+    ) -> Scenario | None:
+        while self._steps < steps and (outcome := next(outcomes, None)) is not None:
+            self._steps += max(len(outcome.run.actions) - outcome.run.inherited, 1)
+            if fails(outcome):
+                return outcome.scenario
+        return None
+
+    @contextmanager
+    def _recording(self) -> Iterator[None]:
+        """Record conditions for one batch only, because a test has no hook for its end."""
+        with record_conditions(packages=FEEDBACK_PACKAGES) as self._probes:
+            forget_initial_states()
+            yield
+
+    def _take_conditions(self) -> Iterable[Hashable]:
+        assert self._probes is not None
+        return self._probes.take()
