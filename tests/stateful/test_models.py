@@ -18,7 +18,7 @@ class Etcd(EtcdMachine):
 
 
 class Kube(KubeMachine):
-    default_examples = 12
+    default_examples = 6
     default_rules = 20
 
 

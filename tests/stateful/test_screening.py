@@ -1,0 +1,133 @@
+"""KubeMachine screens scenarios between its runs, and replays a failing one from its choices."""
+
+import gc
+import re
+from random import Random
+
+import pytest
+from hypothesis import given, reproduce_failure, seed, settings
+from hypothesis import strategies as st
+from hypothesis.database import InMemoryExampleDatabase
+from hypothesis.stateful import invariant, run_state_machine_as_test
+
+from wavetank.hunts.request import HuntRequest
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.stateful import KubeMachine, screening
+from wavetank.stateful.scenario_draws import read_scenario, write_scenario
+from wavetank.stateful.statistics import take_totals
+
+BRIEF = settings(max_examples=4, stateful_step_count=1, deadline=None, database=None)
+PLAIN = [Scenario({"subject": "deployment"}, (f"work {steps}",)) for steps in range(9)]
+RARE = Scenario({"subject": "deployment", "web.replicas": 7}, ("settle",))
+
+
+@pytest.fixture
+def corpus(monkeypatch):
+    """The seeds that machines screen. Their runs draw simple clusters instead of other seeds."""
+    seeds = []
+    monkeypatch.setattr(screening, "shuffled_seeds", lambda random: list(seeds))
+    monkeypatch.setattr("wavetank.stateful.generated.shipped_seeds", lambda: PLAIN)
+    monkeypatch.setattr("wavetank.stateful.generated.SEED_OPENING_SHARE", 1)
+    return seeds
+
+
+@pytest.fixture
+def played(monkeypatch):
+    scenarios, play = [], ScenarioSearch.play
+
+    def record(search, scenario):
+        scenarios.append(scenario)
+        return play(search, scenario)
+
+    monkeypatch.setattr(ScenarioSearch, "play", record)
+    return scenarios
+
+
+def small_deployments():
+    class Small(KubeMachine):
+        only_invariants = ()
+
+        @invariant()
+        def few_replicas(self):
+            assert all(each.spec.replicas < 7 for each in self.state.objects("Deployment"))
+
+    return Small
+
+
+def failure_of(machine, **changes):
+    with pytest.raises(AssertionError) as failure:
+        run_state_machine_as_test(machine, settings=settings(BRIEF, **changes))
+    return failure.value
+
+
+def test_a_screened_failure_replays_without_the_search(corpus):
+    corpus += [PLAIN[0], RARE]
+    machine, database = small_deployments(), InMemoryExampleDatabase()
+    first = failure_of(machine, database=database, print_blob=True, derandomize=False)
+    corpus.clear()
+    stored = failure_of(machine, database=database, derandomize=False)
+    version, blob = re.search(r"failure\('(.*)', b'(.*)'\)", "".join(first.__notes__)).groups()
+    printed = failure_of(reproduce_failure(version, blob.encode())(machine))
+    assert first.wavetank_trace.config == stored.wavetank_trace.config
+    assert first.wavetank_trace.config == printed.wavetank_trace.config
+
+
+def test_seeds_are_played_once_in_order_and_as_far_as_the_settings_allow(corpus, played):
+    corpus += PLAIN
+    take_totals()
+    threshold = gc.get_threshold()
+    run_state_machine_as_test(seed(1)(small_deployments()), settings=BRIEF)
+    assert 1 < len(played) < len(PLAIN)
+    assert played == PLAIN[: len(played)]
+    assert take_totals()[0].scenarios == len(played)
+    assert gc.get_threshold() == threshold
+
+
+def test_a_machine_with_a_teardown_gets_no_further_instances(corpus):
+    corpus += PLAIN
+    instances = []
+
+    class Counts(small_deployments()):
+        only_invariants = ("scheduler",)
+
+        def teardown(self):
+            instances.append(self)
+
+    take_totals()
+    run_state_machine_as_test(seed(1)(Counts), settings=BRIEF)
+    (totals,) = take_totals()
+    assert totals.scenarios
+    assert len(instances) == totals.runs
+
+
+def test_an_error_in_screening_is_reported_and_is_not_flaky(corpus):
+    corpus.append(Scenario({"subject": "deployment"}, ("nonsense",)))
+    with pytest.raises(ValueError, match="unknown scenario command"):
+        run_state_machine_as_test(
+            small_deployments(), settings=settings(BRIEF, phases=["generate"])
+        )
+
+
+def test_new_scenarios_follow_the_seeds(corpus, monkeypatch):
+    corpus.append(PLAIN[0])
+    monkeypatch.setattr(screening, "MIN_GUIDED_STEPS", 1)
+    monkeypatch.setattr(screening, "FEEDBACK_PACKAGES", ("wavetank.model.client",))
+    search = screening.Screening(Checker.of(KUBE, ()), lambda config: config, Random(0))
+    found = search.find_failure(1000, lambda outcome: any(type(x) is int for x in outcome.new))
+    assert found is not None
+
+
+@settings(max_examples=5, database=None)
+@given(st.data())
+def test_generated_choices_hold_no_scenario(data):
+    write_scenario(data.draw, RARE)
+    assert read_scenario(data.draw) is None
+
+
+def test_the_machine_driver_plays_seeds(played):
+    result = HuntRequest.of(world="kube", driver="machine", budget="120").carry_out()
+    assert played
+    assert not result.traces
