@@ -48,14 +48,19 @@ def find_unfit_reason(
     nodes: Mapping[str, Node],
     placed: PlacedPods,
     namespaces: NamespaceLabels = NO_NAMESPACES,
+    *,
+    whole_domains: bool = False,
 ) -> str | None:
     """Return why the pod does not fit on the node, or None if it fits.
 
-    ``nodes`` holds all nodes by name. ``placed`` holds the other pods that occupy capacity.
+    ``nodes`` holds all nodes by name. ``placed`` holds the other pods that occupy capacity. With
+    ``whole_domains``, as in 1.20, a spread also counts the pods on a domain's ineligible nodes.
     """
     for reason, fails in _FILTERS:
         if fails(pod, node, nodes, placed):
             return reason
+    if _violates_topology_spread(pod, node, nodes, placed, whole_domains):
+        return MAX_SKEW_EXCEEDED
     if _violates_anti_affinity(pod, node, nodes, placed, namespaces):
         return ANTI_AFFINITY_CONFLICT
     return AFFINITY_NOT_MET if violates_pod_affinity(pod, node, nodes, placed, namespaces) else None
@@ -169,7 +174,7 @@ def _has_host_port_conflict(
 
 
 def _violates_topology_spread(
-    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods
+    pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods, whole_domains: bool
 ) -> bool:
     """Return whether placing the pod on the node would exceed a constraint's maxSkew."""
     spreads = spreads_of(pod.spec)
@@ -192,6 +197,9 @@ def _violates_topology_spread(
             if is_spread_node(spread, group, each)
         }
         matches = dict.fromkeys(domains.values(), 0)
+        if whole_domains:
+            every = {name: topology_domain(e, spread.topology_key) for name, e in nodes.items()}
+            domains = {name: domain for name, domain in every.items() if domain in matches}
         for other, name in placed:
             labels, namespace = other.metadata.labels, other.metadata.namespace
             if (
@@ -219,5 +227,4 @@ _FILTERS: tuple[tuple[str, Callable[[Pod, Node, Mapping[str, Node], PlacedPods],
     (NODE_AFFINITY_NOT_MET, _violates_node_affinity),
     (INSUFFICIENT_RESOURCES, _lacks_resources),
     ("node(s) didn't have free ports for the requested pod ports", _has_host_port_conflict),
-    (MAX_SKEW_EXCEEDED, _violates_topology_spread),
 )

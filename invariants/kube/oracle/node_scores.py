@@ -12,7 +12,12 @@ from itertools import pairwise
 from math import log
 from statistics import pstdev
 
-from wavetank.invariants.feasibility.problem import PodGroup, counts_for_spread, is_spread_node
+from wavetank.invariants.feasibility.problem import (
+    PodGroup,
+    counts_for_spread,
+    is_spread_node,
+    requests_of,
+)
 from wavetank.invariants.kube.oracle.filters import is_same_domain, term_selects
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests, total_requests
@@ -61,14 +66,20 @@ def _node_affinity(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
 
 
 def _with_default_requests(pod: Pod) -> Pod:
-    """Return the pod with the requests that scoring assumes for containers that have none."""
+    """Return the pod with the requests that scoring assumes for containers that have none.
+
+    A pod on a node that has pod-level requests gets them only for what it does not request at all.
+    """
     return evolve(pod, spec=_spec_with_default_requests(pod.spec))
 
 
 @recent(256)
 def _spec_with_default_requests(spec: PodSpec) -> PodSpec:
+    least = FrozenMap({"cpu": 100, "memory": 200 * MIB})
+    if spec.resources is not None and spec.resources.requests:
+        least = FrozenMap({name: n for name, n in least.items() if name not in requests_of(spec)})
+
     def filled(containers: tuple[Container, ...]) -> tuple[Container, ...]:
-        least = FrozenMap({"cpu": 100, "memory": 200 * MIB})
         return tuple(
             evolve(each, resources=evolve(each.resources, requests=least.update(each.requests)))
             for each in containers
@@ -103,10 +114,15 @@ def _allocation(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
     strategy = attempt.setting("scoring_strategy", "LeastAllocated")
     is_shaped = strategy == "RequestedToCapacityRatio"
 
+    def counted(pod: Pod) -> Pod:
+        if pod is attempt.pod and pod.spec.resources:  # the scorer ignores its pod-level requests
+            pod = evolve(pod, spec=evolve(pod.spec, resources=None))
+        return _with_default_requests(pod)
+
     def score(node: Node) -> int:
         scores = {
             name: 100 * (total - used if strategy == "LeastAllocated" else used) // total
-            for name, used, total in _usage(attempt, node, list(weights), _with_default_requests)
+            for name, used, total in _usage(attempt, node, list(weights), counted)
         }
         if is_shaped:
             shape = attempt.setting("shape")

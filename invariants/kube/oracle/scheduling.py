@@ -49,6 +49,15 @@ def has_empty_spread_selector(pod: Pod) -> bool:
     return any(e.label_selector == LabelSelector() for e in pod.spec.topology_spread_constraints)
 
 
+def _is_spread_differently_in_1_20(pod: Pod) -> bool:
+    """Return whether 1.20 may count more pods: by an empty selector, or on ineligible nodes."""
+    spec, spreads = pod.spec, pod.spec.topology_spread_constraints
+    selects_nodes = bool(spec.node_selector or (spec.affinity and spec.affinity.node))
+    return has_empty_spread_selector(pod) or any(
+        selects_nodes or len(spreads) > 1 or each.node_taints_policy == "Honor" for each in spreads
+    )
+
+
 def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether a scheduler must bind the pod if it passes the standard filters.
 
@@ -64,7 +73,7 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     if any(
         p.added_affinity.required
         or p.default_constraints
-        or (p.release == "1.20" and has_empty_spread_selector(pod))
+        or (p.release == "1.20" and _is_spread_differently_in_1_20(pod))
         for c in configs
         for p in c.profiles
         if p.scheduler_name == name

@@ -160,9 +160,10 @@ class Attempt:
         terms = added.required.node_selector_terms if added and added.required else None
         if not matches_node_affinity({}, terms, node.metadata.labels, name):
             return "node(s) didn't match scheduler-enforced node affinity"
+        is_1_20 = self.setting("release") == "1.20"
         for has_nominees, pods in enumerate(self._passes(name, placed)):
             why = find_unfit_reason(
-                self.constrained, node, self.nodes, pods, self.namespaces
+                self.constrained, node, self.nodes, pods, self.namespaces, whole_domains=is_1_20
             ) or find_volume_conflict(self.storage, self.pod, node, pods)
             if why is not None:
                 return f"{why}, counting the nominated pods" if has_nominees else why
