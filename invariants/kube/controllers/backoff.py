@@ -14,6 +14,7 @@ from wavetank.invariants.invariant import always
 from wavetank.invariants.kube.oracle.state import no_state
 from wavetank.model.apiserver.requests import Create, Delete, Get, Request
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
+from wavetank.model.client.process import Running
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import ProcessName
@@ -33,13 +34,14 @@ BUILT_IN_PROGRAMS = (
 class Rejection:
     """A ``request`` of a ``process`` for a work queue ``key``, rejected since its last back-off.
 
-    ``is_requeued``: the sync has ended, and the key went back into the queue without a rate limit.
+    ``sender``: the running program that sent it. It is None once the sync has ended and the key
+    has gone back into the queue without a rate limit.
     """
 
     process: ProcessName
     key: Hashable
     request: Request
-    is_requeued: bool = False
+    sender: tuple[str, int] | None
 
 
 @frozen
@@ -53,6 +55,11 @@ class Retries:
 NO_RETRIES = Retries()
 
 
+def _identity(running: Running) -> tuple[str, int]:
+    """Distinguish the programs of one key: a binding runs beside the pod's status update."""
+    return running.waiting.program, running.nth
+
+
 def _with_response(retries: Retries, before: ControlPlane, seen: Answered) -> Retries:
     request, response = seen.request, seen.response
     process = before.processes.get(seen.process)
@@ -60,9 +67,9 @@ def _with_response(retries: Retries, before: ControlPlane, seen: Answered) -> Re
     sender = next((each for each in programs if each.request is request), None)
     if sender is None or not sender.waiting.program.startswith(BUILT_IN_PROGRAMS):
         return retries
-    rejection, repeat = Rejection(seen.process, sender.key, request), ""
+    rejection, repeat = Rejection(seen.process, sender.key, request, _identity(sender)), ""
     is_batch = isinstance(request, Create) and not request.obj.metadata.name
-    if evolve(rejection, is_requeued=True) in retries.rejections:
+    if evolve(rejection, sender=None) in retries.rejections:
         repeat = "after a rejection, it requeued the key without a rate limit and sent it again"
     elif not is_batch and retries.rejections.count(rejection) >= MAX_ATTEMPTS:
         repeat = f"the same sync has already had it rejected {MAX_ATTEMPTS} times"
@@ -99,15 +106,16 @@ def retries_without_backoff(
     if not own:
         return retries
     plane = before if isinstance(seen, ReconcileBegan) else after
-    is_running = any(e.key == seen.key for e in plane.processes[seen.process].running.values())
+    running = {
+        _identity(e) for e in plane.processes[seen.process].running.values() if e.key == seen.key
+    }
     if isinstance(seen, ReconcileRan) and _is_requeued_at_once(before, seen, after):
-        kept = [evolve(each, is_requeued=True) for each in own]
-    elif is_running:  # a binding runs beside the scheduler's cycles
-        return retries
-    else:  # other rejections at the start of a sync date from before a crash
-        kept = [each for each in own if each.is_requeued and isinstance(seen, ReconcileBegan)]
+        kept = list(dict.fromkeys(evolve(each, sender=None) for each in own))
+    else:
+        is_retry = bool(running) or isinstance(seen, ReconcileBegan)
+        kept = [each for each in own if (each.sender in running if each.sender else is_retry)]
     others = (each for each in retries.rejections if each not in own)
-    return Retries((*others, *dict.fromkeys(kept)))
+    return Retries((*others, *kept))
 
 
 @always(

@@ -54,13 +54,15 @@ def one_binding_a_pod_is_under_way(name: str, process: Process) -> Iterator[str]
 def a_new_pod_is_not_taken_for_an_old_one(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileRan, ...]
 ) -> Iterator[str]:
-    """After a scheduling cycle, the assumed pod has the UID of the cached pod of that name."""
+    """After a scheduling cycle, the assumed pod has the UID of the pending pod of that name."""
     for ran in observed:
         if ran.process != SCHEDULER_PROCESS or ran.key in after.processes[SCHEDULER_PROCESS].queue:
             continue  # the finished cycle may have begun before the new pod existed
         assumed = after.processes[SCHEDULER_PROCESS].memory.assumed.get(str(ran.key))
         cached = after.informers[Pod.kind][SCHEDULER_PROCESS].objects.get(str(ran.key))
-        if assumed is not None and cached is not None and assumed.uid != cached.obj.metadata.uid:
+        if assumed is None or cached is None or cached.obj.spec.node_name:
+            continue  # a pod that was created with a nodeName has no cycle
+        if assumed.uid != cached.obj.metadata.uid:
             yield (
                 f"scheduler finished the scheduling cycle of pod {ran.key} (UID "
                 f"{cached.obj.metadata.uid}), but still assumes the deleted pod of that name (UID "

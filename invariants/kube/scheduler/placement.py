@@ -46,6 +46,7 @@ from wavetank.invariants.kube.oracle.volumes import (
     violates_volume_affinity,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import about
@@ -231,13 +232,14 @@ def changed_by_users(
 ) -> frozenset[str]:
     """Which of ``allocatable``, ``node labels`` and ``pod labels`` have changed.
 
-    Bound pods are not moved after such a change. Removing all labels of a pod does not count.
+    Bound pods are not moved after such a change. Removing all labels of a pod counts as
+    ``no labels`` instead.
     """
     if seen.verb != "updated" or seen.kind not in (Node.kind, Pod.kind):
         return changes
     was, now, found = seen.before, seen.obj, set()
-    if now.metadata.labels != was.metadata.labels and now.metadata.labels:
-        found.add(f"{seen.kind.lower()} labels")
+    if now.metadata.labels != was.metadata.labels:
+        found.add(f"{seen.kind.lower()} labels" if now.metadata.labels else "no labels")
     if seen.kind == Node.kind and now.status.allocatable != was.status.allocatable:
         found.add("allocatable")
     return changes if found <= changes else changes | found
@@ -488,7 +490,7 @@ def what_is_bound_is_a_placement(
         return  # each scheduler knows only its own bindings
     if _has_indirect_terms(plane):
         return
-    if changes:
+    if changes - {"no labels"} or (changes and _repels_unlabelled_pods(plane)):
         return  # pods are not moved when labels or capacities change
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
@@ -535,6 +537,13 @@ def _has_indirect_terms(plane: ControlPlane) -> bool:
     return any(
         k in t.rest for each in affinities if each for t in each.pod + each.pod_anti for k in keys
     )
+
+
+def _repels_unlabelled_pods(plane: ControlPlane) -> bool:
+    """Return whether an anti-affinity term selects pods without labels, as NotIn does."""
+    affinities = (pod.spec.affinity for pod in plane.objects("Pod"))
+    terms = (term for each in affinities if each for term in each.pod_anti)
+    return any(selector_matches(term.label_selector, {}) for term in terms)
 
 
 def _is_older_than_its_node(plane: ControlPlane, pod: Pod) -> bool:

@@ -53,7 +53,9 @@ def _is_unannounced(event: WatchEvent, pod: Pod, plugins: tuple[str, ...], memor
         assumed = None if was.spec.node_name else memory.assumed.get(event.key)
         if assumed and (now.spec.node_name or assumed.node_name) != assumed.node_name:
             return True
-        if assumed and (by_spread or by_affinity) and was.metadata.labels != now.metadata.labels:
+        is_expected = assumed or event.key in memory.nominated
+        is_relabelled = was.metadata.labels != now.metadata.labels
+        if is_expected and is_relabelled and (by_spread or by_affinity):
             return True
         return is_deleting(now) and not is_deleting(was) and by_spread
     if event.kind == Node.kind:
@@ -91,7 +93,7 @@ def waiting_for_the_flush(
     requeue nothing:
 
     - a pod starts terminating, and so leaves a spread count;
-    - an assumed pod is relabelled, or turns out to be on another node;
+    - an assumed or nominated pod is relabelled, or an assumed pod turns out to be on another node;
     - a nomination ends that the cached status does not show;
     - a namespace is relabelled, or a node label changes that only other pods' anti-affinity uses;
     - a Service or controller changes the group of the default spread constraints;
