@@ -315,7 +315,7 @@ def _find_unqueued_work(
     timers = {key: due - view.now for due, key in process.later}
     for key in dict.fromkeys(keys):
         timer = timers.get(key)
-        if key in process.queue or key in excused or (name, key) in asleep:
+        if key in process.queue or key in excused or (name, str(key)) in asleep:
             continue
         if timer is not None and (timer <= MAX_RETRY_DELAY or role in POLLING):
             continue

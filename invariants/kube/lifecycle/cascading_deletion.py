@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
@@ -33,16 +34,26 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 
 
-@eventually("kube", source="garbagecollector.go: attemptToDeleteItem", within=rounds_to_converge)
-def dangling_owner_references_are_resolved(plane: ControlPlane) -> Iterator[str]:
+@eventually(
+    "kube",
+    source="garbagecollector.go: attemptToDeleteItem",
+    within=rounds_to_converge,
+    ghosts=(unwoken,),
+)
+def dangling_owner_references_are_resolved(
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
+) -> Iterator[str]:
     """No object keeps a reference to an owner that is gone or is being deleted in the foreground.
 
-    The object is deleted or, if it has another owner, loses that reference.
+    The object is deleted or, if it has another owner, loses that reference. The collector can
+    miss a reference that is restored before its cache has shown the removal.
     """
     for name in (each for each in GARBAGE_COLLECTORS if each in plane.processes):
         watched = [kind for kind, each in plane.informers.items() if name in each and kind in KINDS]
         for obj in (each for kind in watched for each in plane.objects(kind)):
             references = obj.metadata.owner_references
+            if asleep and (name, f"{obj.kind} {key_of(obj)}") in asleep:
+                continue
             if is_deleting(obj) or not all(
                 each.kind in watched and is_resolvable(obj, each) for each in references
             ):

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
     ENDPOINT_SLICE_CONTROLLER,
     ENDPOINTS_CONTROLLER,
+    GARBAGE_COLLECTORS,
     JOB_CONTROLLER,
     NAMESPACE_CONTROLLER,
     REPLICA_SET_CONTROLLER,
@@ -32,6 +33,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -57,7 +59,7 @@ _MAY_MISS_CHANGES = (
     "kube",
     start=lambda plane: MissedKeys(),
     sees=(ApiEvent, Notified, ReconcileBegan),
-    only=Only(streams=("Pod",)),
+    only=Only(streams=("Pod", "ReplicaSet", "ControllerRevision")),
     by=_MAY_MISS_CHANGES,
 )
 def unwoken(
@@ -80,11 +82,29 @@ def unwoken(
             seen.before.metadata.owner_references is seen.obj.metadata.owner_references
         ):
             return keys
-        return keys.union(_lost_before_observed(after, seen))
+        return _with_restored_owners(keys, after, seen).union(_lost_before_observed(after, seen))
+    for event in seen.events:
+        if event.old is not None and event.old.metadata.uid != event.obj.metadata.uid:
+            keys = keys.union(_owners_missing_an_orphan(after, seen.process, event))
     if seen.process == DEPLOYMENT_CONTROLLER and seen.stream == "Pod":
         return keys.union(_unblocked_recreates(after, seen))
-    if seen.process == REPLICA_SET_CONTROLLER and seen.stream == "Pod":
-        return keys.union(_sets_missing_an_orphan(after, seen))
+    return keys
+
+
+def _with_restored_owners(keys: MissedKeys, plane: ControlPlane, seen: ApiEvent) -> MissedKeys:
+    """Track an object whose ownerReferences change back to those that a collector has cached.
+
+    After a relist, the collector finds no difference (``graph_builder.go``), although it may have
+    removed these references in between. The next change to them ends that.
+    """
+    references = seen.obj.metadata.owner_references
+    if seen.verb == "updated" and references == seen.before.metadata.owner_references:
+        return keys
+    for name, informer in plane.informers.get(seen.kind, FrozenMap()).items():
+        if name in GARBAGE_COLLECTORS:
+            key, shown = {(name, f"{seen.kind} {seen.key}")}, informer.objects.get(seen.key)
+            is_same = shown is not None and shown.obj.metadata.owner_references == references
+            keys = keys | key if is_same and references and seen.verb == "updated" else keys - key
     return keys
 
 
@@ -110,6 +130,7 @@ _ADOPTERS = {
     ("ReplicaSet", "Pod"): REPLICA_SET_CONTROLLER,
     ("StatefulSet", "Pod"): STATEFUL_SET_CONTROLLER,
     ("DaemonSet", "Pod"): DAEMON_SET_CONTROLLER,
+    ("DaemonSet", "ControllerRevision"): DAEMON_SET_CONTROLLER,
     ("Job", "Pod"): JOB_CONTROLLER,
 }
 """The controllers that adopt, by the kinds of owner and dependent."""
@@ -169,19 +190,20 @@ def _unblocked_recreates(plane: ControlPlane, seen: Notified) -> Iterator[tuple[
                 yield DEPLOYMENT_CONTROLLER, key_of(owner)
 
 
-def _sets_missing_an_orphan(plane: ControlPlane, seen: Notified) -> Iterator[tuple[str, str]]:
-    """Yield each ReplicaSet that selects an orphan which replaced an orphan of the same name.
+def _owners_missing_an_orphan(
+    plane: ControlPlane, controller: str, event: WatchEvent
+) -> Iterator[tuple[str, str]]:
+    """Yield each workload that selects an orphan which replaced an orphan of the same name.
 
-    After a relist, ``updatePod`` treats such a pod as unchanged.
+    A relist reports that as an update, and the handlers compare only labels and controllers.
     """
-    for event in seen.events:
-        pod, old = event.obj, event.old
-        if old is None or old.metadata.uid == pod.metadata.uid:
-            continue
-        if controller_of(pod) is None and controller_of(old) is None:
-            for rs in plane.objects("ReplicaSet"):
-                if selector_matches(rs.spec.selector, pod.metadata.labels):
-                    yield REPLICA_SET_CONTROLLER, key_of(rs)
+    obj, old = event.obj, event.old
+    if controller_of(obj) or controller_of(old) or obj.metadata.labels != old.metadata.labels:
+        return
+    for (owner_kind, kind), adopter in _ADOPTERS.items():
+        for owner in plane.objects(owner_kind) if (adopter, kind) == (controller, obj.kind) else ():
+            if selector_matches(owner.spec.selector, obj.metadata.labels):
+                yield controller, key_of(owner)
 
 
 def _controlling_workload(plane: ControlPlane, obj: Any) -> Any:
