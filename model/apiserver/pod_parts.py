@@ -61,7 +61,8 @@ def with_part(found: KeyValue, wanted: Pod, subresource: str, terms: Terms) -> P
     changed = part.taken(pod, wanted)
     if changed is not wanted:
         changed = evolve(changed, metadata=_with_managers_of(pod, wanted))
-    changed = with_servers_part(pod, changed, terms)
+    # A first resize adds the present resources to the status.
+    changed = evolve(with_servers_part(pod, changed, terms), status=changed.status)
     causes = (
         *metadata_refused(pod, changed),
         *causes_of(changed),

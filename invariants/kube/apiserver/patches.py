@@ -28,6 +28,14 @@ _SET_BY_SERVER: tuple[Path, ...] = (("metadata", "generation"), ("metadata", "ma
 _SERVICE_SWITCHES = ("type", "externalTrafficPolicy", "sessionAffinity", "ipFamilyPolicy")
 """Fields of a Service's spec whose change makes the API server set or clear other fields."""
 
+_LISTING_RESOURCES = (
+    "containerStatuses",
+    "initContainerStatuses",
+    "resources",
+    "allocatedResources",
+)
+"""Fields of a pod's status in which the model lists its resources only from the first resize on."""
+
 
 def _merged_paths(body: Any, at: Path = ()) -> Iterator[Path]:
     """Yield the fields that a merge patch, strategic merge patch or apply configuration names."""
@@ -58,6 +66,8 @@ def _named_paths(request: Patch, before: Any) -> Iterator[Path]:
                 yield tuple(p.replace("~1", "/").replace("~0", "~") for p in pointer.split("/")[1:])
     else:
         yield from _merged_paths(request.body)
+    if request.subresource == "resize":
+        yield from (("status", each) for each in _LISTING_RESOURCES)
     if request.type == "apply":  # it removes the fields that its manager no longer applies
         for entry in before.metadata.rest.get("managedFields") or ():
             if (entry.get("manager"), entry.get("operation")) == (request.manager, "Apply"):

@@ -248,6 +248,10 @@ def the_quota_controller_counts_its_cache(nothing: None, seen: Asked) -> Iterato
         yield from (f"{seen.sentence()}: {why}" for why in errors)
 
 
+def _actual_resources(pod: Pod) -> list[object]:
+    return [each.rest.get("resources") for each in pod.status.container_statuses]
+
+
 def _needs_recalculation(quota: ResourceQuota, event: WatchEvent) -> bool:
     """Return whether the event changes the quota's spec, or frees some of it in a watched way."""
     old, obj = event.old, event.obj
@@ -258,7 +262,11 @@ def _needs_recalculation(quota: ResourceQuota, event: WatchEvent) -> bool:
     if old is None or old.metadata.uid != obj.metadata.uid:
         return False
     if event.kind == Pod.kind:
-        is_watched = is_terminal(obj) or is_in_scope(quota, old) != is_in_scope(quota, obj)
+        is_watched = (
+            is_terminal(obj)
+            or is_in_scope(quota, old) != is_in_scope(quota, obj)
+            or _actual_resources(old) != _actual_resources(obj)
+        )
     else:
         is_watched = event.kind == Service.kind and old.spec.type != obj.spec.type
     return is_watched and bool(usage_increase(quota, obj, old))
@@ -275,7 +283,8 @@ def freed_quota_is_recalculated_at_once(
 ) -> Iterator[str]:
     """A quota is enqueued when its spec changes or some of it is freed, not at the next resync.
 
-    It is freed by a deletion, by a pod that ends or leaves its scope, and by a Service's new type.
+    It is freed by a deletion, by a pod that ends, leaves its scope or reports smaller containers,
+    and by a Service's new type.
     """
     for seen in observed:
         queue = after.processes[seen.process].queue

@@ -1,0 +1,83 @@
+"""The ``resize`` subresource of a pod: it changes the desired resources, and only those.
+
+Source: Kubernetes documentation (Resize CPU and Memory Resources assigned to Containers). What the
+kubelet then does is covered by :mod:`invariants.kube.kubelet.resizes`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.invariants.topics import Only
+from wavetank.model.api.pod import Pod, PodSpec, ResourceRequirements
+from wavetank.model.api.quantity import parse_amount
+from wavetank.model.api.webhooks import MutatingWebhookConfiguration
+from wavetank.model.apiserver.requests import Patch
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+DOCS = "Kubernetes documentation: Resize CPU and Memory Resources assigned to Containers"
+
+
+def _patched_parts(
+    patch: Mapping[str, Any], spec: PodSpec
+) -> Iterator[tuple[str, Any, ResourceRequirements]]:
+    """Yield (description, resources in the patch, resources in the spec) for each patched part."""
+    yield "the pod", patch.get("resources"), spec.resources or ResourceRequirements()
+    containers = {each.name: each for each in (*spec.containers, *spec.init_containers)}
+    for each in (*(patch.get("containers") or ()), *(patch.get("initContainers") or ())):
+        if container := containers.get(each.get("name")):
+            yield f"container {container.name}", each.get("resources"), container.resources
+
+
+@transition("kube", source=DOCS, sees=(Answered,), by=(KUBECTL,), only=Only(requests=(Patch,)))
+def an_acknowledged_resize_is_in_the_spec(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """After a successful resize, the pod's spec has the CPU and memory amounts of the patch.
+
+    JSON patches and clusters with a mutating admission webhook are exempt.
+    """
+    for seen in observed:
+        request = seen.request
+        if not isinstance(request, Patch) or request.subresource != "resize":
+            continue
+        is_exempt = request.type == "json" or before.objects(MutatingWebhookConfiguration.kind)
+        if is_exempt or not seen.response.ok:
+            continue
+        parts = _patched_parts(request.body.get("spec") or {}, seen.response.obj.spec)
+        for part, wanted, found in parts:
+            for field in ("requests", "limits"):
+                amounts = (wanted or {}).get(field) or {}
+                for name in (each for each in ("cpu", "memory") if amounts.get(each)):
+                    if getattr(found, field).get(name) != parse_amount(name, str(amounts[name])):
+                        yield (
+                            f"{seen.sentence()}, but {part} does not have "
+                            f"{field}.{name}={amounts[name]}"
+                        )
+
+
+@transition("kube", source=DOCS, sees=(ApiEvent,), only=Only(requests=(Patch,)), of=(Pod.kind,))
+def a_resize_frees_nothing_before_the_kubelet_acts(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A request to shrink a started pod does not lower the allocation that its status shows.
+
+    Otherwise the scheduler and quotas would give away capacity that the pod still holds.
+    """
+    for seen in observed:
+        is_resize = isinstance(seen.request, Patch) and seen.request.subresource == "resize"
+        if not is_resize or seen.kind != Pod.kind or seen.verb != "updated":
+            continue
+        was, now = (
+            requests_of(reserved_spec(each, with_desired=False)) for each in (seen.before, seen.obj)
+        )
+        for name, amount in was.items() if seen.before.status.container_statuses else ():
+            if now.get(name, 0) < amount:
+                yield f"{seen.sentence()}: its allocated {name} drops before the kubelet has acted"
