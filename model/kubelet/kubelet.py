@@ -32,7 +32,7 @@ from wavetank.model.kubelet.pressure import (
 )
 from wavetank.model.kubelet.probing import probe, until_probes_turn
 from wavetank.model.kubelet.references import SYNC_SECONDS, follows, read_again
-from wavetank.model.kubelet.reporting import has_a_shut_gate, report
+from wavetank.model.kubelet.reporting import report, with_gates
 from wavetank.model.kubelet.resize import RETRY_SECONDS, after_resize
 from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
 from wavetank.model.kubelet.static_pods import mirrored, static_pod_of
@@ -210,8 +210,7 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
             return None
         probed = (yield from probe(pod, sandbox, now)) if sandbox.is_known else sandbox
         sandbox = with_its_end(pod, after_resize(machine, pod, probed), now)
-        if has_a_shut_gate(pod, machine.granted) != sandbox.gated:
-            sandbox = evolve(sandbox, gated=not sandbox.gated, ready_since=now)
+        sandbox = with_gates(pod, sandbox, machine.granted, now)
         if sandbox is not probed:
             yield Note(sandbox)
     if sandbox.stops_since is not None:

@@ -45,3 +45,10 @@ def has_a_shut_gate(pod: Pod, granted: tuple[str, ...]) -> bool:
     """Return whether a readiness gate is unsatisfied; ``granted`` is as in :class:`Machine`."""
     required = {each for each in gates_of(pod) if f"ReadinessGate {each}" not in granted}
     return bool(required - {each.type for each in pod.status.conditions if each.status == "True"})
+
+
+def with_gates(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...], now: int) -> Sandbox:
+    """Return the sandbox with the state of the pod's readiness gates; the same one if unchanged."""
+    if has_a_shut_gate(pod, granted) == sandbox.gated:
+        return sandbox
+    return evolve(sandbox, gated=not sandbox.gated, ready_since=now)

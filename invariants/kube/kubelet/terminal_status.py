@@ -144,7 +144,9 @@ def _fails_a_probe(pod: Pod, run: ContainerRun) -> bool:
 
 def _reason_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield an error if the reason does not say why the kubelet stopped the pod."""
-    reason, since = pod.status.reason, sandbox.stops_since
+    reason = pod.status.reason
+    # Without a deadline, `stops_since` is the start of the sync that found the pod finished.
+    since = sandbox.stops_since if "activeDeadlineSeconds" in pod.spec.rest else None
     was_interrupted = any(
         run.state == "running" or (since is not None and (run.finished_at or 0) > since)
         for run in sandbox.containers
