@@ -27,7 +27,7 @@ from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Get, Update
-from wavetank.model.client.observed import Answered, Asked, ReconcileRan
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -79,7 +79,7 @@ def _cached_dependents(view: View, obj: Any) -> list[Any]:
 
 
 def _has_waiting_owner(view: View, obj: Any, read: frozenset[tuple[str, str]], name: str) -> bool:
-    """Return whether the cache, or a live read by this process, shows a waiting owner."""
+    """Return whether the cache, or a live read in this sync, shows a waiting owner."""
     for reference in obj.metadata.owner_references:
         keys = owner_keys(obj, reference)
         shown = (cache.objects.get(key) for cache in view.caches for key in keys)
@@ -93,11 +93,11 @@ def _has_waiting_owner(view: View, obj: Any, read: frozenset[tuple[str, str]], n
     "kube",
     source="garbagecollector.go: attemptToDeleteItem",
     start=frozenset(),
-    sees=(Asked, Answered, ReconcileRan),
+    sees=(ReconcileBegan, Asked, Answered),
     by=GARBAGE_COLLECTORS,
 )
 def the_collector_propagates_the_deletion_policy(
-    waiting: frozenset[tuple[str, str]], seen: Asked | Answered | ReconcileRan
+    waiting: frozenset[tuple[str, str]], seen: ReconcileBegan | Asked | Answered
 ) -> Generator[str, None, frozenset[tuple[str, str]]]:
     """A foreground deletion continues in the foreground through dependents that have their own.
 
@@ -105,7 +105,7 @@ def the_collector_propagates_the_deletion_policy(
     ``blockOwnerDeletion`` exactly if there may be a cycle: a dependent is waiting too.
     """
     name = seen.process
-    if isinstance(seen, ReconcileRan):
+    if isinstance(seen, ReconcileBegan):
         return frozenset(each for each in waiting if each[0] != name) if waiting else waiting
     request = seen.request
     if isinstance(seen, Answered):
