@@ -5,12 +5,13 @@ Sources: Kubernetes documentation (Garbage Collection) and ``garbagecollector.go
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Container, Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
@@ -223,13 +224,17 @@ def owners_wait_for_each_other(before: ControlPlane, seen: ApiEvent, after: Cont
     anomaly="I4",
     unless=owners_wait_for_each_other,
     within=rounds_to_converge,
+    ghosts=(unwoken,),
 )
-def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
+def deletions_come_to_their_end(
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
+) -> Iterator[str]:
     """The garbage collector eventually removes its finalizer from an object that is deleted.
 
     In a foreground deletion, its blocking dependents must be removed first. They never are if
     they form a cycle in which all wait already: ``attemptToDeleteItem`` breaks a cycle only at an
-    object that is not yet being deleted.
+    object that is not yet being deleted. The collector can also miss a dependent whose reference
+    is restored before its cache has shown the removal.
     """
     watched = {
         kind
@@ -239,12 +244,13 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
     if not watched:
         return
     objects = tuple(all_objects(plane))
+    missed = {key for name, key in asleep if name in GARBAGE_COLLECTORS}
     for obj in objects:
         finalizers = obj.metadata.finalizers
         held = any(each in COLLECTOR_FINALIZERS for each in finalizers)
         if not held or not is_deleting(obj) or obj.kind not in watched:
             continue
-        blockers = set(_blockers(obj, objects))
+        blockers = set(_blockers(obj, objects, missed))
         if blockers <= {CYCLE}:
             yield about(
                 CYCLE if blockers else obj.metadata.uid,
@@ -253,9 +259,12 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
             )
 
 
-def _blockers(owner: Any, objects: tuple[Any, ...], above: tuple[str, ...] = ()) -> Iterator[str]:
+def _blockers(
+    owner: Any, objects: tuple[Any, ...], missed: Container[str] = (), above: tuple[str, ...] = ()
+) -> Iterator[str]:
     """Yield the UID of each awaited dependent that has a reason to remain, or ``CYCLE``.
 
+    ``missed`` has the work queue keys of the objects that the collector may never process.
     ``above`` has the UIDs of the objects that wait for this owner.
     """
     uid = owner.metadata.uid
@@ -264,12 +273,13 @@ def _blockers(owner: Any, objects: tuple[Any, ...], above: tuple[str, ...] = ())
             if each.uid == uid and each.block_owner_deletion:
                 is_held = not set(obj.metadata.finalizers) <= set(COLLECTOR_FINALIZERS)
                 is_stopping = isinstance(obj, Pod) and is_deleting(obj)
-                if is_held or is_stopping or is_out_of_scope(obj, each):
+                is_missed = f"{obj.kind} {key_of(obj)}" in missed
+                if is_held or is_stopping or is_missed or is_out_of_scope(obj, each):
                     yield obj.metadata.uid
                 if obj.metadata.uid in (*above, uid):
                     yield CYCLE
                 else:
-                    yield from _blockers(obj, objects, (*above, uid))
+                    yield from _blockers(obj, objects, missed, (*above, uid))
 
 
 @sometimes(
