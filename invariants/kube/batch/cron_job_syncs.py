@@ -46,12 +46,13 @@ def _synced(syncs: Syncs, seen: ReconcileRan) -> Iterator[tuple[Sync, CronJob]]:
 
 def _was_interrupted(sync: Sync, cron: CronJob) -> bool:
     """Return whether a request failed that the rest of the sync depends on."""
-    has_created = False
+    has_created, old = False, _beyond_history(sync, cron) if sync.answers else set[str]()
     for request, response in sync.calls:
         has_created |= isinstance(request, Create)
-        if response.ok or response.reason == "AlreadyExists":
+        if isinstance(request, Delete) and request.key in old:
+            old.remove(request.key)  # a second deletion of that name is for a replacement
             continue
-        if isinstance(request, Delete) and request.key in _beyond_history(sync, cron):
+        if response.ok or response.reason == "AlreadyExists":
             continue
         if response.code != 404 or has_created or isinstance(request, UpdateStatus):
             return True
