@@ -29,7 +29,7 @@ from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.kube.oracle.syncs import Syncs, syncs_in_progress
 from wavetank.invariants.selection import selector_matches
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import Excused, Fired, about, trigger
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -188,6 +188,17 @@ def pod_was_adopted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -
         return False
     is_same = controller_of(seen.before) == controller_of(seen.obj)
     return not (is_same and has_tracking_finalizer(seen.before)) and (seen.uid,)
+
+
+def may_overlook_finalizer(plane: ControlPlane, adopted: Excused) -> bool:
+    """Return whether an ``adopted`` pod has a new finalizer that the controller takes for removed.
+
+    It observes the removal of the old one only if its cache shows that on a pod of the Job
+    (``updatePod`` in ``job_controller.go``). Otherwise it ignores the pod until the Job finishes.
+    """
+    known = plane.processes[JOB_CONTROLLER].memory.values()
+    removed = (uid for each in known for uid in getattr(each, "let_go", ()))
+    return isinstance(adopted, frozenset) and not adopted.isdisjoint(removed)
 
 
 @transition(

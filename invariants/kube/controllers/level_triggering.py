@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.batch.job_tracking import may_overlook_finalizer, pod_was_adopted
 from wavetank.invariants.kube.controllers.wakeups import (
     Excuses,
     is_history_cleanup,
@@ -27,6 +28,7 @@ from wavetank.invariants.kube.oracle.idleness import is_idle
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, unwoken
 from wavetank.invariants.kube.oracle.set_syncs import unseen_revisions
 from wavetank.invariants.own.trial_restart import run_trial_restart
+from wavetank.invariants.triggers import Excused
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -95,7 +97,7 @@ def _is_missed_upstream(
     "kube",
     source="Sieve, OSDI 2022, section 4.3",
     when=attrgetter("clock"),
-    ghosts=(unwoken, unseen_revisions, keys_with_unhandled_events, deferred_keys),
+    ghosts=(unwoken, unseen_revisions, keys_with_unhandled_events, deferred_keys, pod_was_adopted),
 )
 def a_restart_finds_nothing_undone(
     before: ControlPlane,
@@ -105,6 +107,7 @@ def a_restart_finds_nothing_undone(
     unseen: frozenset[str] = frozenset(),
     excuses: Excuses | None = None,
     deferred: MissedKeys = frozenset(),
+    adopted: Excused = False,
 ) -> Iterator[str]:
     """An idle controller would make no write if it restarted.
 
@@ -129,6 +132,8 @@ def a_restart_finds_nothing_undone(
             for seen in changes[:1] if all(c.kind != UNWATCHED_KIND for c in changes) else ():
                 unhandled = None if excuses is None else excuses.get(each.name)
                 if _is_missed_upstream(before, each.name, seen, unhandled):
+                    continue
+                if each.name == "job-controller" and may_overlook_finalizer(before, adopted):
                     continue
                 if each.name == "statefulset-controller" and unseen:
                     owner = controller_of(seen.obj)
