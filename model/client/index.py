@@ -236,8 +236,11 @@ def _has_same_places(old: Cached | None, new: Cached | None) -> bool:
     if old is None or new is None:
         return False
     one, other = old.obj, new.obj
-    return one.metadata.owner_references is other.metadata.owner_references and (
-        getattr(one, "spec", None) is getattr(other, "spec", None)
+    if one.metadata.owner_references is not other.metadata.owner_references:
+        return False
+    was, now = getattr(one, "spec", None), getattr(other, "spec", None)
+    return was is now or (
+        one.kind != _SELECTS and getattr(was, "node_name", None) == getattr(now, "node_name", None)
     )
 
 

@@ -8,7 +8,6 @@ is disabled. Objects are identified by kind and key, pods by their key.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.daemon_set import DaemonSet
@@ -42,7 +41,7 @@ from wavetank.model.cluster.processes import spawn
 from wavetank.model.cluster.start import add_node
 from wavetank.model.cluster.suspension import may_suspend
 from wavetank.model.evolve import evolve
-from wavetank.model.same import Same
+from wavetank.model.same import once, recent
 from wavetank.model.sorts import NodeName, ObjectKey
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Rule, Transition
@@ -184,24 +183,24 @@ class AddNode(OfNode):
 
 def configured(config: KubeConfig) -> Mapping[str, Any]:
     """Return the configured objects by name. Later versions of an object get ``#2`` and so on."""
-    return _by_name(Same(config))
+    return _by_name(config)
 
 
-@lru_cache(maxsize=16)
-def _by_name(config: Same[KubeConfig]) -> Mapping[str, Any]:
+@recent(16)
+def _by_name(config: KubeConfig) -> Mapping[str, Any]:
     found: dict[str, Any] = {}
     count: dict[str, int] = {}
-    for obj in (*config.it.objects, *config.it.edits):
+    for obj in (*config.objects, *config.edits):
         name = f"{obj.kind} {key_of(obj)}"
         count[name] = count.get(name, 0) + 1
         found[f"{name}#{count[name]}" if count[name] > 1 else name] = obj
     return found
 
 
-@lru_cache(maxsize=16)
-def _workloads(config: Same[KubeConfig]) -> tuple[str, ...]:
+@recent(16)
+def _workloads(config: KubeConfig) -> tuple[str, ...]:
     """Return the names of the workloads that users can roll out, Deployments first."""
-    found = (*config.it.objects, *config.it.edits)
+    found = (*config.objects, *config.edits)
     return tuple(
         dict.fromkeys(
             key_of(obj) if kind is Deployment else f"{obj.kind} {key_of(obj)}"
@@ -212,9 +211,10 @@ def _workloads(config: Same[KubeConfig]) -> tuple[str, ...]:
     )
 
 
+@once
 def scalable(config: KubeConfig) -> tuple[str, ...]:
     """Return the names of the workloads that have a replica count."""
-    return tuple(name for name in _workloads(Same(config)) if not name.startswith(DaemonSet.kind))
+    return tuple(name for name in _workloads(config) if not name.startswith(DaemonSet.kind))
 
 
 @frozen
@@ -387,7 +387,7 @@ def _scales(plane: ControlPlane) -> Domains:
 
 
 def _images(plane: ControlPlane) -> Domains:
-    return (_workloads(Same(plane.config)), plane.config.images)
+    return (_workloads(plane.config), plane.config.images)
 
 
 def _pods(plane: ControlPlane) -> Domains:

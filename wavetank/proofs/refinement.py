@@ -115,7 +115,7 @@ def _ghost(name: str, component: str, mapping: Refinement) -> Ghost[Tracked]:
 def tally_run(ghosts: Mapping[str, Hashable], tally: Tally = _tally) -> None:
     """Count a finished run, given its ghost variables. It is covered only if every step was."""
     for name, value in ghosts.items():
-        if isinstance(value, Tracked) and not value.failure:
+        if type(value) is Tracked and not value.failure:
             tally["runs", name.removeprefix(PREFIX), value.first_gap] += 1
 
 

@@ -72,7 +72,9 @@ def no_finalizer_comes_after_the_deletion(
             )
 
 
-@transition("kube", source=f"{CONVENTIONS}: finalizers", sees=(ApiEvent,))
+@transition(
+    "kube", source=f"{CONVENTIONS}: finalizers", sees=(ApiEvent,), only=Only(verbs=("deleted",))
+)
 def what_a_finalizer_holds_stays(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:

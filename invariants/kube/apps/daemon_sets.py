@@ -47,9 +47,14 @@ from wavetank.invariants.kube.oracle.set_syncs import (
     has_update_hash,
     running_syncs,
 )
-from wavetank.invariants.kube.oracle.state import runs_controllers, was_fault_injected
+from wavetank.invariants.kube.oracle.state import (
+    is_not_a_replica_set_pod_write,
+    runs_controllers,
+    was_fault_injected,
+)
 from wavetank.invariants.kube.oracle.status_updates import find_status_mismatches, status_update_of
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
@@ -156,6 +161,7 @@ def daemons_are_on_every_node(
     sees=(ReconcileBegan, Answered, ApiEvent),
     by=(DAEMON_SET_CONTROLLER,),
     of=(Pod.kind, DaemonSet.kind),
+    only=Only(where=is_not_a_replica_set_pod_write),
 )
 def daemon_pods_may_go_uncounted(
     before: ControlPlane, seen: ReconcileBegan | Answered | ApiEvent, after: ControlPlane
@@ -196,6 +202,7 @@ _FORGETFUL_FAULTS = ("crash process", "restore etcd")
     of=(Pod.kind,),
     anomaly="D1",
     unless=daemon_pods_may_go_uncounted,
+    only=Only(where=is_not_a_replica_set_pod_write),
 )
 def one_daemon_a_node(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]

@@ -26,7 +26,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 )
 from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_ready
-from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write, runs_controllers
 from wavetank.invariants.kube.oracle.stateful_sets import (
     claim_keys_for,
     desired_ordinals,
@@ -37,6 +37,7 @@ from wavetank.invariants.kube.oracle.stateful_sets import (
     updated_ordinals,
 )
 from wavetank.invariants.kube.oracle.volumes import claim_keys, has_volume_binder
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -272,6 +273,7 @@ def _with_unready_old_pod(
     sees=(ApiEvent,),
     of=_KINDS,
     initially=partial(_with_unready_old_pod, seen=None, ordered=True),
+    only=Only(where=is_not_a_replica_set_pod_write),
 )
 def ordered_set_has_an_unready_old_pod(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
@@ -285,6 +287,7 @@ def ordered_set_has_an_unready_old_pod(
     sees=(ApiEvent,),
     of=_KINDS,
     initially=partial(_with_unready_old_pod, seen=None, ordered=False),
+    only=Only(where=is_not_a_replica_set_pod_write),
 )
 def parallel_set_has_an_unready_old_pod(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
@@ -386,7 +389,13 @@ def _initial_pods(plane: ControlPlane) -> list[str]:
     return [pod.metadata.uid for pod in plane.objects(Pod.kind) if controller_of(pod)]
 
 
-@trigger("kube", sees=(ApiEvent,), of=(Pod.kind,), initially=_initial_pods)
+@trigger(
+    "kube",
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    initially=_initial_pods,
+    only=Only(where=is_not_a_replica_set_pod_write),
+)
 def pod_was_not_created_by_its_set(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Fired:

@@ -13,7 +13,9 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER, KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
+from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -67,6 +69,7 @@ def _may_overlap(before: ControlPlane, seen: ApiEvent, uid: str) -> bool:
     sees=(ApiEvent, PodStarted, PodRejected),
     of=(Pod.kind,),
     initially=_jobs_with_several_pods,
+    only=Only(where=is_not_a_replica_set_pod_write),
 )
 def job_pod_may_be_replaced_early(
     before: ControlPlane, seen: ApiEvent | PodStarted | PodRejected, after: ControlPlane

@@ -28,7 +28,9 @@ from wavetank.invariants.kube.oracle.ownership import (
     selected_dependents,
 )
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
+from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -75,6 +77,7 @@ def _initial_finished_pods(plane: ControlPlane) -> FinishedPods:
     sees=(ApiEvent, ReconcileBegan, Asked),
     by=(JOB_CONTROLLER,),
     of=(Pod.kind,),
+    only=Only(where=is_not_a_replica_set_pod_write),
 )
 def ended_pods(
     known: FinishedPods,

@@ -98,6 +98,7 @@ def a_leader_is_late(
     when=processes,
     anomaly="K1",
     unless=a_leader_is_late,
+    needs=has_leader_election,
 )
 def one_leader_at_any_time(plane: ControlPlane) -> Iterator[str]:
     """A component has at most one leader at any time."""

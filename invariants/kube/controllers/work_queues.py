@@ -13,6 +13,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import SERVER_ERROR
+from wavetank.invariants.kube.oracle.state import has_rare_operations
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
@@ -184,6 +185,7 @@ def _selects_pod(obj: Any, pod: Pod) -> bool:
     source="endpointslice_controller.go, disruption.go: addPod, updatePod, deletePod",
     sees=(Notified,),
     by=tuple(POD_SELECTING_KINDS),
+    needs=has_rare_operations,
 )
 def a_pod_wakes_those_that_select_it(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]

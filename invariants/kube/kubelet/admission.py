@@ -17,8 +17,9 @@ from wavetank.invariants.kube.oracle.kubelet_syncs import synced_view
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests, total_requests
 from wavetank.invariants.kube.oracle.resizes import reserved_spec
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import is_not_a_later_kubelet_sync, machines
 from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
@@ -117,7 +118,13 @@ def _startup_decisions(
     return pods, [pod for pod in pods if pod.metadata.uid not in rejected]
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,), by=(KUBELET_PREFIX,))
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(ReconcileBegan,),
+    by=(KUBELET_PREFIX,),
+    only=Only(where=is_not_a_later_kubelet_sync),
+)
 def unfit_at_startup(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
@@ -145,6 +152,7 @@ def unfit_at_startup(
     start=lambda plane: FrozenMap[str, frozenset[str]](),
     sees=(ReconcileBegan, PodRejected),
     by=(KUBELET_PREFIX,),
+    only=Only(where=is_not_a_later_kubelet_sync),
 )
 def barred_pods(
     barred: FrozenMap[str, frozenset[str]],

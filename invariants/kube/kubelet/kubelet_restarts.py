@@ -12,7 +12,8 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import container_statuses
 from wavetank.invariants.kube.oracle.kubelet_syncs import synced_view
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import is_not_a_later_kubelet_sync, machines
+from wavetank.invariants.topics import Only
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileBegan
@@ -27,6 +28,7 @@ from wavetank.model.world import Action
     source="pkg/kubelet/prober/prober_manager.go: UpdatePodStatus",
     sees=(ReconcileBegan,),
     by=(KUBELET_PREFIX,),
+    only=Only(where=is_not_a_later_kubelet_sync),
 )
 def kubelet_restart_keeps_containers_ready(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]

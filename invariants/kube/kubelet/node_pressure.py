@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.kubelet_syncs import SyncStart, is_current_sync, last_look
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests
-from wavetank.invariants.kube.oracle.state import machines
+from wavetank.invariants.kube.oracle.state import has_scripted_containers, machines
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.node import Node
@@ -95,7 +95,13 @@ def _initial_pressure_log(plane: ControlPlane) -> PressureLog:
     )
 
 
-@ghost("kube", start=_initial_pressure_log, sees=(ReconcileBegan, Answered), by=(KUBELET_PREFIX,))
+@ghost(
+    "kube",
+    start=_initial_pressure_log,
+    sees=(ReconcileBegan, Answered),
+    by=(KUBELET_PREFIX,),
+    needs=has_scripted_containers,
+)
 def last_shortages(
     known: PressureLog, before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
 ) -> PressureLog:
@@ -125,6 +131,7 @@ def last_shortages(
     sees=(Answered, Asked, ReconcileRan),
     by=(KUBELET_PREFIX,),
     ghosts=(last_shortages,),
+    needs=has_scripted_containers,
 )
 def a_node_says_what_it_is_short_of(
     before: ControlPlane,
@@ -229,6 +236,7 @@ def _eviction_ranks(
     sees=(Answered,),
     ghosts=(last_look,),
     by=(KUBELET_PREFIX,),
+    needs=has_scripted_containers,
 )
 def a_node_that_is_short_evicts(
     before: ControlPlane,

@@ -15,6 +15,7 @@ from wavetank.invariants.kube.oracle.kubelet_syncs import synced_view
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
+from wavetank.invariants.kube.oracle.state import has_static_pods
 from wavetank.invariants.selection import tolerates_taint
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -119,6 +120,7 @@ def a_static_pod_runs_and_is_seen(plane: ControlPlane) -> Iterator[str]:
     source="Kubernetes documentation: Static Pods; pkg/kubelet/pod/mirror_client.go",
     sees=(ReconcileBegan, Asked),
     by=(KUBELET_PREFIX,),
+    needs=has_static_pods,
 )
 def mirror_pods_are_replaced_when_outdated(
     before: ControlPlane,

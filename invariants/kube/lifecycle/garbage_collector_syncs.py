@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.state import (
+    has_rare_operations,
     processes,
 )
 from wavetank.model.api.meta import ObjectMeta, is_deleting
@@ -138,6 +139,7 @@ def _has_cached_live_owner(plane: ControlPlane, name: ProcessName, obj: Any, own
     source="graph_builder.go: processGraphChanges",
     sees=(Notified,),
     by=GARBAGE_COLLECTORS,
+    needs=has_rare_operations,
 )
 def the_collector_looks_at_what_may_be_garbage(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]

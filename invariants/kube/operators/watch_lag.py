@@ -15,6 +15,7 @@ from wavetank.invariants.kube.operators.database import (
     DATABASE_OPERATOR,
     has_operator,
 )
+from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.apiserver.requests import Delete
@@ -36,7 +37,12 @@ DesiredMembers = FrozenMap[Uid, tuple[int, Moment]]
 NOTHING_SENT: DesiredMembers = FrozenMap()
 
 
-@ghost("kube", start=lambda plane: NOTHING_SENT, when=attrgetter("servers"))
+@ghost(
+    "kube",
+    start=lambda plane: NOTHING_SENT,
+    when=attrgetter("servers"),
+    needs=runs_controllers(DATABASE_OPERATOR),
+)
 def sent_to_the_operator(
     wanted: DesiredMembers, before: ControlPlane, seen: None, after: ControlPlane
 ) -> DesiredMembers:

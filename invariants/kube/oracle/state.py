@@ -11,7 +11,8 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.step_diff import depends_on
-from wavetank.model.client.observed import Answered
+from wavetank.model.api.meta import controller_of
+from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.same import once
@@ -46,6 +47,42 @@ def runs_controllers(*controllers: str) -> Callable[[ControlPlane], bool]:
 def has_leader_election(plane: ControlPlane) -> bool:
     """Return whether the controllers are replicated. This is a predicate for ``needs=``."""
     return plane.config.controller_replicas > 1
+
+
+@depends_on("config")
+def has_static_pods(plane: ControlPlane) -> bool:
+    """Return whether any node has a static pod. This is a predicate for ``needs=``."""
+    return bool(plane.config.static_pods)
+
+
+@depends_on("config")
+def has_scripted_containers(plane: ControlPlane) -> bool:
+    """Return whether any image has a scripted behaviour. This is a predicate for ``needs=``."""
+    return bool(plane.config.behaviours)
+
+
+@depends_on("config")
+def has_rare_operations(plane: ControlPlane) -> bool:
+    """Return whether the rare user operations are enabled. This is a predicate for ``needs=``."""
+    return plane.config.rare_wishes
+
+
+def is_not_a_later_kubelet_sync(seen: object) -> bool:
+    """Return whether an observation is anything but a kubelet's sync after its first one."""
+    return not (isinstance(seen, ReconcileBegan) and getattr(seen.memory, "has_begun", False))
+
+
+def is_not_a_replica_set_pod_write(seen: object) -> bool:
+    """Return whether an observation is anything but a write of a pod that a ReplicaSet controls.
+
+    A write that adopts or releases the pod is not one of those.
+    """
+    if not isinstance(seen, ApiEvent) or seen.kind != "Pod":
+        return True
+    owner = controller_of(seen.obj)
+    if owner is None or owner.kind != "ReplicaSet":
+        return True
+    return seen.before is not None and controller_of(seen.before) != owner
 
 
 def is_terminating_write(seen: ApiEvent) -> bool:

@@ -131,6 +131,7 @@ def coverage_changed_during_eviction(
     sees=(ApiEvent,),
     of=(Pod.kind, PodDisruptionBudget.kind),
     ghosts=(paid_for, coverage_changed_during_eviction),
+    only=Only(requests=(Evict,)),
 )
 def an_eviction_is_paid_for(
     before: ControlPlane,

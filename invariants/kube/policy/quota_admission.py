@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.quotas import (
     usage_increase,
 )
 from wavetank.invariants.kube.oracle.requests_in_flight import is_in_flight
-from wavetank.invariants.kube.oracle.state import no_state, runs_controllers
+from wavetank.invariants.kube.oracle.state import is_not_a_success, no_state, runs_controllers
 from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
@@ -195,7 +195,7 @@ def _forbids(quota: ResourceQuota, old: Any, new: Any) -> bool:
     "kube",
     source="Resource Quotas documentation",
     sees=(Answered,),
-    only=Only(requests=(Create, Update)),
+    only=Only(requests=(Create, Update), where=is_not_a_success),
 )
 def quota_denies_only_what_does_not_fit(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]

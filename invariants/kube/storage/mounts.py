@@ -22,6 +22,7 @@ from wavetank.invariants.kube.storage.attachments import (
     unlisted_too_late,
     volumes_in_use,
 )
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import about, trigger
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.node import Node
@@ -96,7 +97,9 @@ def a_mounted_volume_is_attached_and_in_use(plane: ControlPlane) -> Iterator[str
                 )
 
 
-@transition("kube", source=SOURCE, sees=(Asked,), by=(KUBELET_PREFIX,))
+@transition(
+    "kube", source=SOURCE, sees=(Asked,), by=(KUBELET_PREFIX,), only=Only(requests=(UpdateStatus,))
+)
 def a_volume_is_in_use_until_it_is_unmounted(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
