@@ -19,7 +19,7 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
 from wavetank.model.kubelet.probing import note_verdicts, until_probes_turn
-from wavetank.model.kubelet.reporting import report, with_gates
+from wavetank.model.kubelet.reporting import gates_of, report, with_gates
 from wavetank.model.kubelet.starting import container_named, taken_on
 from wavetank.model.kubelet.static_pods import told
 from wavetank.model.kubelet.status import at_its_end, has_done_its_work, last_status, still_runs
@@ -150,10 +150,10 @@ def stop(
         deadline = since + hook
     else:
         yield StopPod(uid)
-    machine: Machine = yield Inspect()
-    sandbox = yield from note_verdicts(pod, machine.pods[uid], now)
-    if (gated := with_gates(pod, sandbox, machine.granted, now)) is not sandbox:
-        yield Note(sandbox := gated)
+    sandbox = yield from note_verdicts(pod, (yield Inspect()).pods[uid], now)
+    if gates_of(pod):
+        sandbox = with_gates(pod, sandbox, (yield Inspect()).granted, now)
+        yield Note(sandbox)
     is_probed = any(container_named(pod, run.name).readiness_probe for run in sandbox.containers)
     # For a deleted pod with known behaviour, only readiness probes cause interim reports.
     if is_probed or not (sandbox.is_known and is_deleting(pod)):
