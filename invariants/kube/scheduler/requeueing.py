@@ -12,6 +12,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.claims import StorageObjects
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal, pod_requests
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, needs_scheduling
@@ -20,6 +21,7 @@ from wavetank.invariants.kube.oracle.scheduling_cycle import (
     Attempt,
     scheduler_view,
 )
+from wavetank.invariants.kube.oracle.volumes import unbound_claims
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -78,14 +80,37 @@ def _ends_unwritten_nomination(before: ControlPlane, after: ControlPlane, name: 
     return False
 
 
+def _frees_a_volume(
+    before: ControlPlane, seen: Notified | ReconcileBegan | ReconcileRan, after: ControlPlane
+) -> bool:
+    """Return whether a pod with an unbound claim has left its node, assumption or nomination."""
+    name = seen.process
+    was, now = before.processes[name].memory, after.processes[name].memory
+    keys = [key for key in was.assumed if key not in now.assumed]
+    keys += (key for key, each in was.nominated.items() if now.nominated.get(key) != each)
+    for event in seen.events if isinstance(seen, Notified) else ():
+        if event.kind == Pod.kind and event.old is not None:
+            is_replaced = event.old.metadata.uid != event.obj.metadata.uid
+            if event.type == "DELETED" or is_replaced or is_terminal(event.obj):
+                keys.append(event.key)
+    if not keys:
+        return False
+    storage = StorageObjects.of(scheduler_view(after, name))
+    pods = filter(None, (cached_pod(before, name, key) for key in keys))
+    return any(unbound_claims(storage, each) for each in pods)
+
+
 @ghost(
     "kube",
     start=lambda plane: frozenset[str](),
-    sees=(Notified, ReconcileBegan),
+    sees=(Notified, ReconcileBegan, ReconcileRan),
     by=(SCHEDULER_PROCESS,),
 )
 def waiting_for_the_flush(
-    keys: frozenset[str], before: ControlPlane, seen: Notified | ReconcileBegan, after: ControlPlane
+    keys: frozenset[str],
+    before: ControlPlane,
+    seen: Notified | ReconcileBegan | ReconcileRan,
+    after: ControlPlane,
 ) -> frozenset[str]:
     """The unschedulable pods for which, since their last attempt, a change has had no hint.
 
@@ -98,6 +123,7 @@ def waiting_for_the_flush(
     - a namespace is relabelled, or a node label changes that only other pods' anti-affinity uses;
     - a Service or controller changes the group of the default spread constraints;
     - the node of a pod with a ReadWriteOncePod claim is deleted;
+    - a pod that was to get a PersistentVolume leaves, or its binding fails;
     - any change while the pod's own preemption holds it back.
     """
     name = seen.process
@@ -106,7 +132,13 @@ def waiting_for_the_flush(
     was, now = before.processes[name].memory, after.processes[name].memory
     if not now.failed:
         return keys
-    missed = set(now.failed) if _ends_unwritten_nomination(before, after, name) else set()
+    missed = {key for key, each in now.failed.items() if "VolumeBinding" in each.plugins}
+    if missed and not _frees_a_volume(before, seen, after):
+        missed = set()
+    if isinstance(seen, ReconcileRan):
+        return keys if missed <= keys else keys | missed
+    if _ends_unwritten_nomination(before, after, name):
+        missed = set(now.failed)
     if isinstance(seen, ReconcileBegan):
         key = str(seen.key)
         if key in was.preempting:
