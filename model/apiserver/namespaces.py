@@ -18,7 +18,7 @@ from wavetank.model.apiserver.deletion import (
 )
 from wavetank.model.apiserver.errors import conflict, forbidden
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
-from wavetank.model.apiserver.requests import Delete, Response
+from wavetank.model.apiserver.requests import Delete, Finalize, Response
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared, put_over
 from wavetank.model.etcd.requests import KeyValue
@@ -57,6 +57,17 @@ def terminated(found: KeyValue, request: Delete, now: Moment) -> Prepared | Resp
     if namespace.spec.finalizers:
         return Response(obj=namespace, resource_version=found.mod_revision)
     return deleted(found, request, now)
+
+
+def finalize_conflict(found: KeyValue, request: Finalize) -> Response | None:
+    """Return a conflict if the namespace was recreated or its finalizers changed, else None."""
+    namespace: Namespace = found.value
+    uid = namespace.metadata.uid
+    if request.uid not in (None, uid):
+        return conflict(Namespace.kind, request.key, f"its uid is {uid}, not {request.uid}")
+    if request.previous not in (None, namespace.spec.finalizers):
+        return conflict(Namespace.kind, request.key, "its finalizers have been modified")
+    return None
 
 
 def finalized(found: KeyValue, finalizers: tuple[str, ...]) -> Prepared | Response:

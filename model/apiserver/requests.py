@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, ClassVar
 
+from attrs import field
+
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.meta import key_of
@@ -149,12 +151,18 @@ class Finalize:
 
     ``key`` is the namespace's name, and ``finalizers`` are the remaining finalizers. If none
     remain, a terminating namespace is removed.
+
+    ``uid`` and ``previous`` are optional preconditions on its UID and its present finalizers. They
+    stand for the real request's resourceVersion: after any other conflict, the real controller
+    reads the namespace again and repeats the request, with the same result.
     """
 
     kind: ClassVar[str] = "Namespace"
 
     key: ObjectKey
     finalizers: tuple[str, ...] = ()
+    uid: Uid | None = field(default=None, metadata={"digest": False})
+    previous: tuple[str, ...] | None = field(default=None, metadata={"digest": False})
 
 
 Request = Create | Update | UpdateStatus | Delete | Bind | Evict | Get | List | Finalize | Patch

@@ -40,7 +40,7 @@ from wavetank.model.apiserver.errors import not_found
 from wavetank.model.apiserver.eviction import evict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.listing import list_all
-from wavetank.model.apiserver.namespaces import delete_namespace, finalized
+from wavetank.model.apiserver.namespaces import delete_namespace, finalize_conflict, finalized
 from wavetank.model.apiserver.ranges import RangeAllocation, rewritten
 from wavetank.model.apiserver.release import CURRENT
 from wavetank.model.apiserver.requests import (
@@ -249,5 +249,7 @@ def get(request: Get) -> Handler:
 def finalize(request: Finalize) -> Handler:
     """Set a namespace's ``spec.finalizers``; a terminating namespace with none left is removed."""
     return guaranteed_update(
-        request.kind, request.key, lambda found: finalized(found, request.finalizers)
+        request.kind,
+        request.key,
+        lambda found: finalize_conflict(found, request) or finalized(found, request.finalizers),
     )

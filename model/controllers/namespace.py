@@ -117,7 +117,9 @@ def reconcile(view: View, key: str) -> Reconciling:
             seconds_for(remaining) // 2 + 1, f"objects remain: {', '.join(remaining)}"
         )
     finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
-    response: Response = yield Finalize(key, finalizers)
+    response: Response = yield Finalize(
+        key, finalizers, namespace.metadata.uid, namespace.spec.finalizers
+    )
     if has_failed(response):
         return again_after(response)
     return Reconciled(note="the Namespace is empty")

@@ -1,10 +1,15 @@
 """Only the ``finalize`` subresource changes a Namespace's ``spec.finalizers``."""
 
+import pytest
+
+from tests.defects.upstream.batch_support import Run, manifest
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.atomic import handle
-from wavetank.model.apiserver.requests import Create, Finalize, Update
+from wavetank.model.apiserver.requests import Create, Finalize, Get, Update
 from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.cluster.users import DeleteObject
+from wavetank.model.cluster.work import Receive, Reconcile
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -21,3 +26,36 @@ def test_an_update_keeps_the_finalizers_and_finalize_sets_them():
     assert (updated.obj.metadata.labels["team"], updated.obj.spec) == ("a", old.spec)
     _, _, finalized = handle(store, mint, Finalize("shop", FINALIZERS), 0)
     assert finalized.obj.spec.finalizers == FINALIZERS
+
+
+@pytest.mark.parametrize(
+    ("writes", "code", "left"),
+    [
+        ((), 200, ("example.com/cleanup",)),
+        ((Finalize("shop", ("kubernetes",)),), 409, ("kubernetes",)),
+        (
+            (
+                Finalize("shop", ()),
+                Create(Namespace(ObjectMeta("shop", ""))),
+                Finalize("shop", FINALIZERS),
+            ),
+            409,
+            FINALIZERS,
+        ),
+    ],
+    ids=["unchanged", "another controller finalized it", "recreated"],
+)
+def test_the_controller_finalizes_only_the_namespace_that_it_read(writes, code, left):
+    name = "namespace-controller"
+    shop = manifest("v1", "Namespace", "shop", spec={"finalizers": list(FINALIZERS)})
+    run = Run(shop, controllers=(name,))
+    run.do(DeleteObject("Namespace shop"))
+    run.fill_watch_cache()
+    run.do(Receive(f"{name}/Namespace"), Reconcile(name))
+    run.send(name, until=Finalize)
+    (running,) = run.plane.processes[name].running.values()
+    store, mint = run.plane.store, run.plane.mint
+    for request in (*writes, running.request):
+        store, mint, response = handle(store, mint, request, 0)
+    assert response.code == code
+    assert handle(store, mint, Get("Namespace", "shop"), 0)[2].obj.spec.finalizers == left
