@@ -145,6 +145,8 @@ def daemons_are_on_every_node(
                 fewest = 0
             if never_ready and surges and most:
                 most += 1  # the old pod stays until the new one is ready, which is never
+            if most and len(node_pods) > most and may_have_missed_node_update(plane, owner):
+                continue  # a node that registers again triggers no sync if it has a pod
             if not fewest <= len(node_pods) <= most:
                 count = format_count(len(node_pods), "pod")
                 yield f"DaemonSet {key_of(owner)} has {count} for node {name}; expected {most}"
@@ -407,9 +409,16 @@ BACKOFF_RESET = 1800
 """Seconds after which the backoff of a node that rejects pods is reset."""
 
 
+@trigger("kube", sees=(ApiEvent,), of=(DaemonSet.kind,))
+def daemon_set_was_deleted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A DaemonSet is deleted. The model then drops its backoff, even while it is being synced."""
+    return seen.kind == DaemonSet.kind and seen.verb == "deleted" and (seen.uid,)
+
+
 @history(
     "kube",
     source="kubernetes/kubernetes issue 30628; daemon_controller.go: failedPodsBackoff",
+    unless=daemon_set_was_deleted,
     start=FrozenMap(),
     sees=(ReconcileBegan, Asked),
     by=(DAEMON_SET_CONTROLLER,),
@@ -445,9 +454,10 @@ def failed_daemons_are_replaced_ever_more_slowly(
         times = 0
     least = min(2 ** (times - 1), 900) if times else 0
     if now - last < least:
-        yield (
+        yield about(
+            owner.uid,
             f"{seen.sentence()} only {now - last} s after it deleted the previous failed pod on "
-            f"that node; the backoff is {least} s"
+            f"that node; the backoff is {least} s",
         )
     return gone.set(place, (now, times + 1))
 
