@@ -26,7 +26,8 @@ from wavetank.invariants.kube.oracle.ownership import (
     is_controlled_by,
     selected_dependents,
 )
-from wavetank.invariants.kube.oracle.pod_health import can_be_ready
+from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healthy
+from wavetank.invariants.kube.oracle.pods import is_active, is_ready
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
     is_scaling,
@@ -59,7 +60,8 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
     """A Deployment whose pods can become ready eventually runs only its current template.
 
     A rolling update creates the new ReplicaSet even if the pods cannot become ready, unless a quota
-    on ReplicaSets is used up. A finalizer on a ReplicaSet or pod can stall a rollout.
+    on ReplicaSets is used up. A finalizer on a ReplicaSet or pod can stall a rollout, and so can an
+    adopted pod of another template that never becomes ready.
     """
     for deployment in plane.objects("Deployment"):
         if (
@@ -75,7 +77,7 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
         is_begun = new or deployment.spec.strategy.type == "Recreate"
         if is_begun and not can_be_ready(plane, deployment):
             continue
-        if _is_held_by_a_finalizer(plane, deployment, owned, new):
+        if _is_held_by_a_finalizer(plane, deployment, owned, new) or _has_unhealthy_pod(plane, new):
             continue
         namespace, pod = deployment.metadata.namespace, deployment.spec.template.spec
         is_limited = not new and has_quota_on(plane, namespace, "count/replicasets.apps")
@@ -93,6 +95,16 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
             if rs not in new and rs.spec.replicas:
                 replicas = format_count(rs.spec.replicas, "replica")
                 yield f"old ReplicaSet {key_of(rs)} still has {replicas}; expected 0"
+
+
+def _has_unhealthy_pod(plane: ControlPlane, sets: list[ReplicaSet]) -> bool:
+    """Return whether one of the ReplicaSets has a pod whose own spec keeps it from being ready."""
+    return any(
+        is_controlled_by(pod, rs) and not stays_healthy(plane, pod.spec, pod.metadata.namespace)
+        for pod in plane.objects(Pod.kind)
+        if is_active(pod) and not is_ready(pod)
+        for rs in sets
+    )
 
 
 def _is_held_by_a_finalizer(
