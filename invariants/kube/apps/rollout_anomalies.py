@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.names import (
     REPLICA_SET_CONTROLLER,
     SCHEDULER_PROCESS,
 )
-from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.ownership import has_orphans, is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
 from wavetank.invariants.kube.oracle.rollouts import is_scaling, owned_replica_sets, rollout_bounds
@@ -79,6 +79,8 @@ def scales_down_from_a_stale_cache(
     views = [each.waiting.arguments[0] for each in running if each.key == key_of(owner)]
     if not views or getattr(views[0].get(Deployment, key_of(owner)), "spec", None) != owner.spec:
         return True
+    if has_orphans(views[0], owner, ReplicaSet):
+        return True  # the sync has adopted them since, and also counts their pods
     cached = owned_replica_sets(owner, views[0].list(ReplicaSet))
     stored = owned_replica_sets(owner, before.objects(ReplicaSet.kind))
     return [(rs.spec, rs.status.available_replicas, is_scaling(rs, owner)) for rs in cached] != [
