@@ -144,7 +144,8 @@ def scaled_on_other_pods(
     """Whether the last scaling counted other pods than the target's replicas, all of them ready.
 
     So does one that applies an earlier recommendation, follows a pod's first CPU sample, or read
-    the target before its last change.
+    the target before its last change. The recommendations are unknown if the autoscaler's deletion
+    was observed during the sync.
     """
     request = _scale_request(seen)
     if request is None:
@@ -154,8 +155,11 @@ def scaled_on_other_pods(
     current = scaler.status.current_replicas
     pods = _selected_pods(target, seen.view.list(Pod, scaler.metadata.namespace))
     earlier = getattr(seen.memory.get(scaler.metadata.uid), "recommended", ())
+    cached = after.informers[scaler.kind][seen.process].objects.get(key_of(scaler))
     return (
-        stored is None
+        cached is None
+        or cached.obj.metadata.uid != scaler.metadata.uid
+        or stored is None
         or stored.mod_revision != getattr(seen.request, "resource_version", None)
         or not stored.value.spec.replicas == len(pods) == current
         or any(is_deleting(pod) or not has_been_ready_for(pod, FIRST_SAMPLE, now) for pod in pods)
