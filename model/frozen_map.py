@@ -28,7 +28,12 @@ V = TypeVar("V")
 if TYPE_CHECKING:
     _Table = Mapping  # type checkers see only the read-only interface
 else:
-    _Table = dict
+
+    class _Table(dict):
+        """The writable base of a map. A new map is filled as this class, and then frozen."""
+
+        __slots__ = ("_hash", "_way")
+
 
 Change: TypeAlias = tuple[K, V | None, V | None]
 """A key, its old value and its new value. None stands for an absent value."""
@@ -46,7 +51,7 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
     Keys must be comparable with each other; values must be hashable for ``hash`` to work.
     """
 
-    __slots__ = ("_hash", "_way")
+    __slots__ = ()
     _hash: int
     _way: _Way | None
 
@@ -57,16 +62,15 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         pairs = dict(entries)
         return _of(dict(sorted(pairs.items())) if len(pairs) > 1 else pairs)
 
-    def __init__(self, entries: Mapping[K, V] | Iterable[tuple[K, V]] = ()) -> None:
-        """Do nothing; ``__new__`` has built the map."""
-
     if TYPE_CHECKING:
 
+        def __init__(self, entries: Mapping[K, V] | Iterable[tuple[K, V]] = ()) -> None: ...
         def __getitem__(self, key: K) -> V: ...
         def __iter__(self) -> Iterator[K]: ...
         def __len__(self) -> int: ...
 
     else:
+        __init__ = object.__init__  # does nothing; ``__new__`` has built the map
         __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = _refuse
 
     @staticmethod
@@ -84,14 +88,15 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
                 return _on(self, key, _of(with_new(self, key, value)))
             if len(self) == SMALL:
                 return _on(self, key, _of({**self, key: value}))
-        changed: FrozenMap[K, V] = _new(FrozenMap)
-        _fill(changed, self)
-        _put(changed, key, value)
+        changed = _writable()
+        changed |= self
+        changed[key] = value
         history = self._way  # _on(), inlined: this is the most frequent update in a model
         if history is None or history[2] == _KNOWN_WAY:
             history = self._way = (None, key, 0)
         changed._way = (history, key, history[2] + 1)
-        return changed
+        changed.__class__ = FrozenMap
+        return changed  # type: ignore[no-any-return]
 
     def update(self, changes: Mapping[K, V]) -> FrozenMap[K, V]:
         """Return a copy with all entries of ``changes`` set."""
@@ -199,17 +204,16 @@ def _keys_between(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> set[K] | N
 
 _ABSENT = object()
 _new: Any = dict.__new__
-_fill: Any = dict.update
-_put: Any = dict.__setitem__
+_writable: Any = _Table
 _drop: Any = dict.__delitem__
 
 
 def _copied(entries: Mapping[K, V]) -> FrozenMap[K, V]:
     """Return a new small map of sorted entries. The caller may modify it until it is shared."""
-    result: FrozenMap[K, V] = _new(FrozenMap)
-    result._way = None
-    _fill(result, entries)
-    return result
+    result = _writable()
+    result |= entries
+    result._way, result.__class__ = None, FrozenMap
+    return result  # type: ignore[no-any-return]
 
 
 def _of(in_order: dict[K, V]) -> FrozenMap[K, V]:

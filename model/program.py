@@ -47,6 +47,11 @@ Program: TypeAlias = Generator[Asked, Answer, Result]
 
 _KEPT_RUNNING = 256
 
+ANSWERED_AT_ONCE: set[type] = set()
+"""Types of request that never stay in a state. Their generators are cached without a weak
+reference, which is faster. The code that answers them adds them.
+"""
+
 ASKS_MOST = 10_000
 """The maximum number of responses to one program; beyond it the program counts as endless."""
 
@@ -184,13 +189,16 @@ class _Running:
 
     def __init__(self, most: int) -> None:
         self._most = most
-        self._kept: dict[int, tuple[ref[Any], Generator[Any, Any, Any]]] = {}
+        self._kept: dict[int, tuple[object, Generator[Any, Any, Any]]] = {}
 
     def keep(self, waiting: Waiting[Any, Any, Any], running: Generator[Any, Any, Any]) -> None:
         """Cache a generator until its value is garbage-collected or the entry is evicted."""
         kept, key = self._kept, id(waiting)
         if len(kept) >= self._most:
             del kept[next(iter(kept))]
+        if type(waiting.asked) in ANSWERED_AT_ONCE:
+            kept[key] = (waiting, running)
+            return
         # The callback must run no Python code, because an interrupt raised there would be lost.
         kept[key] = (ref(waiting, partial(kept.pop, key)), running)
 

@@ -105,10 +105,9 @@ def recent(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
 
         @wraps(function)
         def remembering(*args: Any) -> T:
-            if len(args) == 3:  # the most frequent case, which is faster spelled out
-                key: tuple[int, ...] = id(args[0]), id(args[1]), id(args[2])
-            else:
-                key = tuple(map(id, args))
+            key: tuple[int, ...] = ()
+            for each in args:  # faster than ``map`` for so few
+                key += (id(each),)
             found = known.get(key)
             if found is None:
                 if len(known) >= size:

@@ -23,12 +23,14 @@ from wavetank.model.apiserver.server import begun
 from wavetank.model.apiserver.transaction import Mint
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache, fill
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.program import Finished, Waiting, resume
+from wavetank.model.program import ANSWERED_AT_ONCE, Finished, Waiting, resume
 from wavetank.model.sorts import Moment
 from wavetank.model.values import frozen
 
 Running: TypeAlias = Waiting[Ask, Any, Any] | Finished[Any]
 """A handler that is waiting for a result or has returned its response."""
+
+ANSWERED_AT_ONCE.update((AllFromCache, FromCache, NewName, NewUid, SomeFromCache))
 
 
 @frozen

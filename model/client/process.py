@@ -48,6 +48,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.commands import Inspect, MachineCommand, perform
 from wavetank.model.machines.machine import Machine
 from wavetank.model.program import (
+    ANSWERED_AT_ONCE,
     Finished,
     NoProgram,
     Waiting,
@@ -72,10 +73,14 @@ The real backoff starts at milliseconds. An event that shows the writes requeues
 REQUESTS = frozenset(get_args(Request))
 """All API request types."""
 
+ANSWERED_AT_ONCE.update((Elapsed, Enqueue, Inspect, Look, Recall, Remember, Spawn, Stand, Tell))
+
 _ABOUT_AN_OBJECT = (Create, Update, UpdateStatus)
 
 _OURS = "wavetank.model."
 """Module prefix of the built-in programs, which are type-checked to store only frozen memory."""
+
+_DONE = Reconciled()
 
 Step = Waiting[Any, Any, Reconciled | None] | Finished[Reconciled | None]
 
@@ -395,7 +400,9 @@ def _free_nth(process: Process, key: Hashable) -> int:
 def _waits(process: Process, number: int | None, running: Running) -> Process:
     """Add a waiting program to the process, under its existing number or the lowest free one."""
     if number is None:
-        number = next(n for n in range(len(process.running) + 1) if n not in process.running)
+        number = 0
+        while number in process.running:
+            number += 1
     return evolve(process, running=process.running.set(number, running))
 
 
@@ -403,7 +410,7 @@ def _finish(
     process: Process, key: Hashable, result: Reconciled | None, now: int
 ) -> tuple[Process, ReconcileRan]:
     """Finish a program and requeue its key as its result specifies."""
-    result = result or Reconciled()
+    result = result or _DONE
     ran = ReconcileRan(process.name, key, result.note, result.requeue_after, result.is_rate_limited)
     again = result.requeue_after
     if again is None:

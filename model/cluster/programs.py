@@ -97,7 +97,8 @@ class Programs:
 
         def listed(plane: ControlPlane) -> Iterator[Action]:
             for process in plane.names:
-                if any(True for _ in self.numbers(plane, process)):
-                    yield from (action(process, key) for key in self.there(plane, process))
+                for _ in self.numbers(plane, process):  # if there is any
+                    yield from [action(process, key) for key in self.there(plane, process)]
+                    break
 
         return listed

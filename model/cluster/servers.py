@@ -9,6 +9,7 @@ import.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Sequence
+from functools import lru_cache
 
 from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_server
 from wavetank.model.client.process import changed
@@ -125,6 +126,9 @@ def _receives(plane: ControlPlane, action: ServerReceives) -> Moved:
     return Transition(plane.with_api_server(follow(server, plane.store, plane.config.watch_window)))
 
 
+_receiving = lru_cache(64)(ServerReceives)
+
+
 def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPlane, ControlPlane]:
     """Yield the actions with which an API server receives all pending events from etcd."""
     while True:
@@ -132,7 +136,7 @@ def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPl
         if filling is not None:
             plane = yield filling
         elif can_receive(plane, server):
-            plane = yield ServerReceives(server)
+            plane = yield _receiving(server)
         else:
             return plane
 

@@ -282,6 +282,9 @@ def _receiving(name: ProcessName, stream: str) -> Receive:
     return Receive(f"{name}/{stream}")
 
 
+_reconciling = lru_cache(4096)(Reconcile)
+
+
 def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[ControlPlane]:
     controller = cast[action.process]
     name = controller.name
@@ -314,7 +317,7 @@ def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[Control
         if key is None or key in tried:
             break
         tried.add(key)
-        plane = yield Reconcile(name, str(key))
+        plane = yield _reconciling(name, str(key))
 
 
 def work_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:

@@ -10,7 +10,6 @@ Each decision is a small named function, so that a defect can replace it.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Sequence
 
 from wavetank.model.evolve import evolve
@@ -107,7 +106,7 @@ def resolve_int_or_percent(value: int | str, total: int, *, round_up: bool) -> i
     """
     if isinstance(value, int):
         return value
-    if not re.fullmatch(r"\d+%", value):
+    if not (value.endswith("%") and value[:-1].isdecimal()):
         raise ValueError(f"{value!r} is neither an integer nor a percentage such as '25%'")
     share = int(value[:-1]) * total
     return -(-share // 100) if round_up else share // 100

@@ -45,8 +45,10 @@ REPAIR_DELAY_PROBABILITY = 0.6
 ROUNDS_KEPT = 64
 """Number of distinct calm rounds whose division into work and repairs is cached."""
 
-_Work: TypeAlias = list[tuple[int, Action, Row[Any] | None, tuple[Any, ...]]]
-"""Actions, each with a number that equal actions share, its rule and its actor."""
+_Entry: TypeAlias = tuple[int, Action, Row[Any] | None, tuple[Any, ...]]
+"""A number that equal actions share, the action, its rule and its actor."""
+
+_Work: TypeAlias = list[_Entry]
 
 
 @lru_cache(maxsize=4096)
@@ -61,6 +63,17 @@ def lane_of(action: Any) -> Action:
 @lru_cache(maxsize=4096)
 def _lane_label(action: Action) -> str:
     return repr(lane_of(action))
+
+
+_labels: dict[int, tuple[str, Action]] = {}
+"""Lane labels by the identity of an action. Schedules reuse their actions, and hashing is slow."""
+
+
+def _add_label(action: Action) -> tuple[str, Action]:
+    if len(_labels) >= 4096:
+        _labels.clear()
+    entry = _labels[id(action)] = _lane_label(action), action
+    return entry
 
 
 @lru_cache(maxsize=4096)
@@ -90,7 +103,7 @@ class ActionRoles(Generic[W]):
         self.workers: set[tuple[Any, ...]] = set()
         self.parts: dict[type[Action], Row[W]] = {}
         self._layer = layer
-        self._numbers: dict[Action, int] = {}
+        self._entries: dict[Action, _Entry] = {}
         self._rounds: dict[int, tuple[_Work, _Work, tuple[Action, ...]]] = {}
         self._last: tuple[list[Action], _Work, _Work] = [], [], []
 
@@ -110,8 +123,12 @@ class ActionRoles(Generic[W]):
         return known[0], known[1]
 
     def _described(self, actions: Iterable[Action]) -> _Work:
-        numbers, rule_of = self._numbers, self._layer.rule_of
-        return [(numbers.setdefault(a, len(numbers)), a, rule_of(a), actor_of(a)) for a in actions]
+        return [self._entries.get(each) or self._add_entry(each) for each in actions]
+
+    def _add_entry(self, action: Action) -> _Entry:
+        entry = len(self._entries), action, self._layer.rule_of(action), actor_of(action)
+        self._entries[action] = entry
+        return entry
 
 
 class DelayScheduler(Generic[W]):
@@ -301,7 +318,7 @@ class DelayScheduler(Generic[W]):
         if self.held and (lane := lane_of(action)) in self.held:
             only = self.held[lane]
             return only is None or action in (only, lane)
-        label = self._lane = _lane_label(action)
+        label = self._lane = (_labels.get(id(action)) or _add_label(action))[0]
         met = self._met[label] = self._met.get(label, 0) + 1
         chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
         if self._random.random() * met >= chance:

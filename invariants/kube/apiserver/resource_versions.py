@@ -64,7 +64,7 @@ def an_answer_tells_what_was_written(
     store = after.store
     for answered in observed:
         request, response = answered.request, answered.response
-        if not response.ok or not isinstance(request, Create | Update | UpdateStatus | Patch):
+        if not response.ok or not isinstance(request, (Create, Update, UpdateStatus, Patch)):
             continue
         version, obj = response.resource_version, response.obj
         if obj is None or version <= store.compact_revision:
@@ -92,13 +92,13 @@ def no_update_is_lost(
     versions: FrozenMap[str, int], seen: Observation
 ) -> Generator[str, None, FrozenMap[str, int]]:
     """An update with a resourceVersion succeeds only if that is the object's current version."""
-    if not isinstance(seen, ApiEvent | Corrupted):
+    if not isinstance(seen, (ApiEvent, Corrupted)):
         return versions
     key = f"{seen.kind} {seen.key}"
     if isinstance(seen, Corrupted):
         return versions.set(key, seen.resource_version)
     request = seen.request
-    if isinstance(request, Update | UpdateStatus) and request.resource_version is not None:
+    if isinstance(request, (Update, UpdateStatus)) and request.resource_version is not None:
         current = versions.get(key)
         is_same_object = request.obj.kind == seen.kind and key_of(request.obj) == seen.key
         if is_same_object and current is not None and request.resource_version != current:

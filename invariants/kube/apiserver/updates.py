@@ -28,6 +28,8 @@ def an_identity_never_changes(
 ) -> Iterator[str]:
     """An update never changes an object's UID, name, namespace or creationTimestamp."""
     for event, was, now in updated_objects(observed):
+        if was.metadata is now.metadata:
+            continue
         for name in ("uid", "name", "namespace", "creation_timestamp"):
             old, new = getattr(was.metadata, name), getattr(now.metadata, name)
             if old != new:

@@ -6,7 +6,6 @@ Sources: Kubernetes documentation (Pod Lifecycle; Resource Management).
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import lru_cache
 from typing import Any
 
 from wavetank.invariants.feasibility.problem import requests_of
@@ -15,7 +14,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import Same
+from wavetank.model.same import recent
 
 
 def is_terminal(pod: Pod) -> bool:
@@ -59,12 +58,12 @@ def has_been_ready_for(pod: Pod, seconds: int, now: int) -> bool:
 
 def pod_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the pod's effective requests by resource, including one unit of ``pods``."""
-    return _cached_requests(Same(reserved_spec(pod)))
+    return _cached_requests(reserved_spec(pod))
 
 
-@lru_cache(maxsize=1024)
-def _cached_requests(spec: Same[PodSpec]) -> FrozenMap[str, int]:
-    return requests_of(spec.it)
+@recent(1024)
+def _cached_requests(spec: PodSpec) -> FrozenMap[str, int]:
+    return requests_of(spec)
 
 
 def total_requests(pods: Iterable[Pod]) -> dict[str, int]:

@@ -9,9 +9,11 @@ from collections.abc import Iterable
 
 from wavetank.invariants.kube.oracle.ownership import selected_dependents
 from wavetank.model.api.meta import controller_of
+from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
+from wavetank.model.same import recent
 from wavetank.model.values import frozen
 
 TEMPLATE_HASH_LABEL = "pod-template-hash"
@@ -81,9 +83,12 @@ def is_scaling(rs: ReplicaSet, deployment: Deployment) -> bool:
 
 def has_current_template(rs: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet has the Deployment's current pod template."""
-    template = rs.spec.template
+    return _is_same_template(rs.spec.template, deployment.spec.template)
+
+
+@recent(64)
+def _is_same_template(template: PodTemplate, wanted: PodTemplate) -> bool:
     labels = {name: value for name, value in template.labels.items() if name != TEMPLATE_HASH_LABEL}
-    wanted = deployment.spec.template
     metadata = evolve(template.metadata, labels=wanted.labels)
     return labels == dict(wanted.labels.items()) and evolve(template, metadata=metadata) == wanted
 
