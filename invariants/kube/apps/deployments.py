@@ -67,7 +67,7 @@ def rollout_completes(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> 
         if (
             is_deleting(deployment)
             or deployment.spec.paused
-            or not completes_within_limit(deployment)
+            or not completes_within_limit(deployment, plane)
         ):
             continue
         if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep:

@@ -33,9 +33,9 @@ MAX_ROLLOUT_ROUNDS = 360
 def rounds_to_converge(plane: ControlPlane) -> int:
     """Return the rounds of the fair schedule within which every checked rollout can complete."""
     rollouts = [
-        rollout_rounds(each)
+        rollout_rounds(each, plane)
         for each in plane.objects(Deployment.kind)
-        if not is_deleting(each) and completes_within_limit(each)
+        if not is_deleting(each) and completes_within_limit(each, plane)
     ]
     rollouts += [
         _rounds_for_batches(
@@ -78,20 +78,23 @@ def _rounds_to_stop(plane: ControlPlane) -> int:
     )
 
 
-def completes_within_limit(deployment: Deployment) -> bool:
+def completes_within_limit(deployment: Deployment, plane: ControlPlane | None = None) -> bool:
     """Return whether the Deployment's rollout, if unobstructed, fits into the calm phase."""
-    return rollout_rounds(deployment) <= MAX_ROLLOUT_ROUNDS
+    return rollout_rounds(deployment, plane) <= MAX_ROLLOUT_ROUNDS
 
 
-def rollout_rounds(deployment: Deployment) -> int:
+def rollout_rounds(deployment: Deployment, plane: ControlPlane | None = None) -> int:
     """Return the rounds that a rollout may take, with each batch ready for ``minReadySeconds``.
 
-    The batch size is maxSurge plus maxUnavailable.
+    The batch size is maxSurge plus maxUnavailable. With ``plane``, each batch also waits for the
+    clock skew in that cluster.
     """
     bounds = rollout_bounds(deployment)
     batch_size = max(1, bounds.most - bounds.least)
+    seconds = deployment.spec.min_ready_seconds
     return _rounds_for_batches(
-        -(-deployment.spec.replicas // batch_size), deployment.spec.min_ready_seconds
+        -(-deployment.spec.replicas // batch_size),
+        seconds if plane is None else _with_clock_skew(plane, seconds),
     )
 
 
