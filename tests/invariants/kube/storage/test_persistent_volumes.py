@@ -32,7 +32,8 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def disk(name: str, size: int, claim: str = "", policy: str = "Retain") -> PersistentVolume:
-    said = {"claimRef": FrozenMap({"uid": claim})} if claim else {}
+    reference = FrozenMap({"namespace": "default", "name": "data", "uid": claim})
+    said = {"claimRef": reference} if claim else {}
     rest = Rest({**said, "persistentVolumeReclaimPolicy": policy})
     spec = PersistentVolumeSpec(FrozenMap({"storage": size}), "", rest)
     return PersistentVolume(ObjectMeta(name, "", uid=name), spec)
