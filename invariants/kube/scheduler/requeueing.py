@@ -59,6 +59,9 @@ def _is_unannounced(event: WatchEvent, pod: Pod, plugins: tuple[str, ...], memor
         is_relabelled = was.metadata.labels != now.metadata.labels
         if is_expected and is_relabelled and (by_spread or by_affinity):
             return True
+        is_shown = was.spec.node_name or was.status.nominated_node_name
+        if is_expected and not is_shown and pod_requests(was) != pod_requests(now):
+            return True
         return is_deleting(now) and not is_deleting(was) and by_spread
     if event.kind == Node.kind:
         if not was or not now:
@@ -119,6 +122,7 @@ def waiting_for_the_flush(
 
     - a pod starts terminating, and so leaves a spread count;
     - an assumed or nominated pod is relabelled, or an assumed pod turns out to be on another node;
+    - a pod is resized while it is assumed, or nominated without its status showing that;
     - a nomination ends that the cached status does not show;
     - a namespace is relabelled, or a node label changes that only other pods' anti-affinity uses;
     - a Service or controller changes the group of the default spread constraints;

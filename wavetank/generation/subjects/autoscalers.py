@@ -104,7 +104,7 @@ def _add_loads(
             draft.extend("patches", ObjectPatch(kind, pattern, body))
 
 
-def _add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manifest:
+def add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manifest:
     """Add a workload and its autoscaler with these types of metric. Return the autoscaler."""
     add_nodes(choices, draft, ("a",))
     kind = choices.pick("plane.kind", "ReplicaSet", "ReplicaSet", "Deployment")
@@ -148,7 +148,7 @@ def autoscaler(choices: Choices, draft: Draft) -> None:
     """An autoscaler with one or two metrics of any type, and sometimes a second autoscaler."""
     first = choices.pick("hpa.metric", "cpu", "pods", *_METRIC_NAMES)
     second = choices.pick("hpa.second", *(None,) * 4, "pods", "externalAverage", "cpu")
-    spec = _add_autoscaled(choices, draft, first, second)["spec"]
+    spec = add_autoscaled(choices, draft, first, second)["spec"]
     if choices.flag("hpa.immediate"):
         spec["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": 0}}
     kind = spec["scaleTargetRef"]["kind"]
@@ -173,7 +173,7 @@ def autoscaler(choices: Choices, draft: Draft) -> None:
 
 def autoscaler_behavior(choices: Choices, draft: Draft) -> None:
     """An autoscaler with stabilization windows and scaling policies."""
-    scaler = _add_autoscaled(choices, draft, choices.pick("hpa.metric", "externalAverage", "pods"))
+    scaler = add_autoscaled(choices, draft, choices.pick("hpa.metric", "externalAverage", "pods"))
     scaler["spec"]["behavior"] = {
         "scaleUp": _scaling_rules(choices.within("up")),
         "scaleDown": _scaling_rules(choices.within("down")),
