@@ -41,6 +41,7 @@ bit in change masks (0 if no state invariant reads it).
 
 _Readers = tuple[list[Ghost[Any]], list[tuple[int, Invariant]]]
 _Receivers = tuple[list[Ghost[Any]], list[int]]
+_Due = tuple[IndexedGhosts, tuple[InvariantGroup, ...]]
 _Predicate = Callable[[Any], bool]
 
 
@@ -194,7 +195,7 @@ class Dispatcher:
         self._targets_of = lru_cache(_TARGET_SETS)(self._index_targets)
         self.targets = self._targets_of(())
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
-        self.due = lru_cache(_CACHE_SIZE)(self._due)
+        self.due: Callable[[int, int, type], _Due] = lru_cache(_CACHE_SIZE)(self._due)
         self._of_type: Callable[[type], _Readers] = lru_cache(_CACHE_SIZE)(self._readers_of)
 
     def _number_gates(
@@ -288,9 +289,7 @@ class Dispatcher:
         due = (g for g in self.ghosts if not g.sees and not self._needs[g] & ~changed)
         return self._indexed(due, unmet)
 
-    def _due(
-        self, changed: int, unmet: int, action: type
-    ) -> tuple[IndexedGhosts, tuple[InvariantGroup, ...]]:
+    def _due(self, changed: int, unmet: int, action: type) -> _Due:
         return self._folded(changed, unmet), self.asked(changed, unmet, action)
 
     def _indexed(self, ghosts: Iterable[Ghost[Any]], unmet: int) -> IndexedGhosts:

@@ -19,12 +19,13 @@ from wavetank.hunts.request import HuntRequest
 WORDS = {"world": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
 
 
-def test_who_does_a_task_makes_no_difference(wavetank: Callable[..., Any]) -> None:
+@pytest.mark.parametrize("jobs", ["1", "2"])
+def test_who_does_a_task_makes_no_difference(wavetank: Callable[..., Any], jobs: str) -> None:
     (task,) = plan_round(ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ())
     (found,) = run_task(task).traces
     done = wavetank(
         *("hunt", "--defect", "R3", "--seed", "7", "--budget", "4000"),
-        *("--jobs", "2", "--json", "--no-save"),
+        *("--jobs", jobs, "--json", "--no-save"),
     )
     assert done.returncode == 1, done.stderr
     (told,) = json.loads(done.stdout)["counterexamples"]

@@ -109,3 +109,36 @@ def test_one_checker_follows_the_needs_of_each_run():
         after, found = checker.read(start, state, Action(), Transition(state + 1, (Ticked(),)))
         counts = len(initial), len(found), after.ghosts["ticks"]
         assert counts == ((1, 3, 1) if state else (0, 0, 0))
+
+
+def test_predicates_are_independent_and_follow_the_other_filters():
+    asked = []
+
+    def is_even(seen):
+        asked.append(seen)
+        return seen.request % 2 == 0
+
+    def invariant(name, **filters):
+        def check(before, action, after, observed):
+            yield name
+
+        return Invariant(name, "toy", Kind.TRANSITION, "", check, "", sees=(Wrote,), **filters)
+
+    even = invariant("even", by=("a",), only=Only(where=is_even))
+    large = invariant("large", only=Only(where=lambda seen: seen.request > 1))
+    checker = Checker.of(LAYER, [even, large])
+
+    def told(**fields):
+        step = Transition(1, (Wrote(**fields),))
+        return [each.invariant for each in checker.read(checker.start(0)[0], 0, Action(), step)[1]]
+
+    assert [told(request=n) for n in (0, 1, 2, 3, 0)] == [
+        [even],
+        [],
+        [even, large],
+        [large],
+        [even],
+    ]
+    asked.clear()
+    assert told(process="b", request=2) == [large]
+    assert not asked
