@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TypeAlias
 
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import Chain, with_service
 from wavetank.model.machines.life import KILLED, lived_until, told_to_stop
 from wavetank.model.machines.machine import Machine, Sandbox
@@ -175,6 +176,8 @@ def perform(machine: Machine, command: MachineCommand) -> Done:
                 else run
                 for run in existing.containers
             )
-            return lived_until(machine.with_pod(evolve(existing, containers=runs)), now)[0], ()
+            # Other pods' containers exit when time passes, which also notifies the kubelet.
+            alone = evolve(machine, pods=FrozenMap({uid: evolve(existing, containers=runs)}))
+            return machine.with_pod(lived_until(alone, now)[0].pods[uid]), ()
         case Inspect():
             return machine, ()

@@ -187,8 +187,6 @@ def what_should_run_is_started(
                 "nor rejected it"
             )
             continue
-        if sync.sandbox.evicted:
-            continue
         if (deadline := sync.pod.spec.rest.get("activeDeadlineSeconds")) and sync.runs:
             due = sync.sandbox.start_time + deadline
             yield from (

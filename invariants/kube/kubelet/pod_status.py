@@ -276,23 +276,29 @@ def _mirrors_an_earlier_run(plane: ControlPlane, pod: Pod) -> bool:
     source="Kubernetes documentation: Pod lifecycle",
     sees=(ApiEvent,),
     of=("Pod",),
-    unless=ends_that_were_forgotten,
+    ghosts=(ends_that_were_forgotten,),
+    unless=failed_without_its_kubelet,
 )
 def restarts_are_not_forgotten(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: ApiEvents,
+    forgotten: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A container's restartCount never decreases.
 
     One exception is a status write that the kubelet has abandoned. It has only a UID precondition,
-    so the API server may apply it after a later one. The other is a pod that a restarted kubelet
-    sets up again from a stale list, after it has removed the pod's containers.
+    so the API server may apply it after a later one. The other is a pod that a kubelet removes and
+    sets up again from an outdated status: after a stale list, or after it has overwritten a
+    terminal phase that someone else set.
     """
     for event, was, now in updated_objects(observed):
         if not isinstance(now, Pod) or event.by == f"kubelet-{now.spec.node_name}{GIVEN_UP}":
             continue
         counts = {each.name: each.restart_count for each in container_statuses(was)}
         for each in container_statuses(now):
-            if each.restart_count < counts.get(each.name, 0):
+            if each.restart_count < counts.get(each.name, 0) and event.uid not in forgotten:
                 yield about(
                     event.uid,
                     f"restartCount of container {each.name} in pod {event.key} decreased from "

@@ -93,11 +93,11 @@ class CompletedSync:
 
     @property
     def runs(self) -> tuple[ContainerRun, ...]:
-        """The pod's containers, or none if the pod is stopping or must stop."""
-        goes = self.sandbox is not None and self.sandbox.state == "running"
-        if self.sandbox is not None and must_stop(self.pod, self.sandbox, self.now):
+        """The pod's containers, or none if the pod is evicted, is stopping or must stop."""
+        sandbox = self.sandbox
+        if sandbox is None or sandbox.state != "running" or sandbox.evicted:
             return ()
-        return self.sandbox.containers if self.sandbox is not None and goes else ()
+        return () if must_stop(self.pod, sandbox, self.now) else sandbox.containers
 
     @property
     def lives(self) -> Iterator[tuple[ContainerRun, ProbeTimeline]]:
