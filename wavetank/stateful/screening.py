@@ -18,6 +18,12 @@ from wavetank.runs.run import forget_initial_states
 from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
 
+MAX_STEPS_AHEAD = 2000
+"""Most steps by which a batch exceeds those that are due.
+
+Longer batches are faster, because a machine that injects a bug clears the model's caches each run.
+"""
+
 MIN_GUIDED_STEPS = 4000
 """Fewest steps in one batch of new scenarios. Starting to record conditions is slow."""
 
@@ -36,6 +42,9 @@ class Screening:
 
     def find_failure(self, steps: int, fails: Callable[[Outcome], bool]) -> Scenario | None:
         """Continue until the test has played ``steps`` in all. Return a scenario that ``fails``."""
+        if steps <= self._steps:
+            return None
+        steps += min(steps // 3, MAX_STEPS_AHEAD)
         found = self._first_failure(filter(None, map(self._played.play, self._seeds)), steps, fails)
         if found is None and steps - self._steps >= MIN_GUIDED_STEPS:
             with self._recording():
