@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.cron import (
     latest_scheduled_time,
 )
 from wavetank.invariants.kube.oracle.field_names import json_field_name
-from wavetank.invariants.kube.oracle.jobs import true_condition
+from wavetank.invariants.kube.oracle.jobs import is_scheduled, true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
@@ -126,8 +126,10 @@ def job_was_deleted_unrecorded(before: ControlPlane, seen: ApiEvent, after: Cont
     if seen.kind != Job.kind or seen.verb != "deleted":
         return False
     at = seen.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)
-    if at is None or CronJob.kind not in after.informers:
+    if CronJob.kind not in after.informers:
         return False
+    if at is None:  # a user's update has dropped the annotation
+        return is_scheduled(seen.obj) and (seen.key,)
     key = f"{seen.obj.metadata.namespace}/{seen.obj.metadata.name.rpartition('-')[0]}"
     informer = after.informers[CronJob.kind].get(CRON_JOB_CONTROLLER)
     shown = None if informer is None else informer.objects.get(key)
