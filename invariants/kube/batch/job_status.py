@@ -28,7 +28,7 @@ from wavetank.invariants.kube.oracle.ownership import (
     selected_dependents,
 )
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
-from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write
+from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write, was_fault_injected
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
@@ -149,18 +149,24 @@ def _record_recounted_pods(
 ) -> FinishedPods:
     """Allow a controller that restarts from a stale list to count finalized pods again.
 
-    The real controller does the same (kubernetes/kubernetes issue 59848).
+    The real controller does the same (kubernetes/kubernetes issue 59848). A list from another API
+    server may not show such a pod yet, so that it arrives after the first sync.
     """
     job = seen.view.get(Job, str(seen.key))
-    if job is None or job.metadata.uid in seen.memory:
+    if job is None:
         return known
-    tracked = {
+    memory = seen.memory.get(job.metadata.uid)
+    if memory is not None and not (
+        len(plane.servers) > 1 and was_fault_injected(plane, "crash process")
+    ):
+        return known
+    exempt = {
         p.metadata.uid
         for p in plane.objects(Pod.kind)
         if JOB_TRACKING_FINALIZER in p.metadata.finalizers
-    }
+    }.union(getattr(memory, "let_go", ()))
     for pod in seen.view.managed_by(Pod, job.metadata.uid):
-        if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and pod.metadata.uid not in tracked:
+        if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and pod.metadata.uid not in exempt:
             entry = job.metadata.uid, pod.metadata.uid
             again = {(entry[0], f"{entry[1]} again")}
             succeeded, failed = (

@@ -20,10 +20,12 @@ from wavetank.invariants.kube.oracle.owner_references import (
     is_out_of_scope,
     waits_for_dependents,
 )
+from wavetank.invariants.kube.oracle.requests_in_flight import view_of_writer
 from wavetank.invariants.kube.oracle.state import (
     all_objects,
     is_terminating_write,
     stored_keys,
+    was_fault_injected,
 )
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
@@ -102,6 +104,21 @@ def _restores_an_owner(seen: ApiEvent) -> bool:
     return seen.kind == "PersistentVolumeClaim" and seen.by.startswith("statefulset-controller")
 
 
+def _without_forgotten(
+    left: OrphanedDependents, before: ControlPlane, seen: ApiEvent
+) -> OrphanedDependents:
+    """Drop the dependents that a collector lacks as it updates their owner, after a restart."""
+    view = view_of_writer(before, seen) if was_fault_injected(before, "crash process") else None
+    if view is None:
+        return left
+    shown = {each.obj.metadata.uid for cache in view.caches for each in cache.owned_by(seen.uid)}
+    owners = {
+        dependent: tuple(uid for uid in uids if uid != seen.uid or dependent in shown)
+        for dependent, uids in left.owners.items()
+    }
+    return OrphanedDependents(FrozenMap(owners))
+
+
 @ghost("kube", start=lambda plane: OrphanedDependents(), sees=(ApiEvent,))
 def left_behind(
     left: OrphanedDependents, before: ControlPlane, seen: ApiEvent, after: ControlPlane
@@ -109,8 +126,9 @@ def left_behind(
     """The dependents of owners that were deleted with the Orphan policy.
 
     Only those that are current in the collector's cache count: it deletes any that it sees too
-    late. A later deletion may override the policy, and a user may remove the finalizer. A user may
-    also restore the reference, as may a StatefulSet controller that has not seen the deletion
+    late, which includes those that it loses by restarting from a stale list. A later deletion may
+    override the policy, and a user may remove the finalizer. A user may also restore the
+    reference, as may a StatefulSet controller that has not seen the deletion
     (``UpdatePodClaimForRetentionPolicy``).
     """
     metadata = seen.obj.metadata
@@ -119,6 +137,8 @@ def left_behind(
         return OrphanedDependents(
             FrozenMap({k: tuple(u for u in uids if u != seen.uid) for k, uids in pairs})
         )
+    if left.owners and seen.by in GARBAGE_COLLECTORS and isinstance(seen.request, Update):
+        left = _without_forgotten(left, before, seen)
     if seen.uid in left.owners and _restores_an_owner(seen):
         return OrphanedDependents(left.owners.discard(seen.uid))
     if ORPHAN_FINALIZER not in metadata.finalizers or not is_deleting(seen.obj):
