@@ -74,6 +74,8 @@ def _inside(type: str, name: str) -> Shape:
         return Deduced(is_atomic=True) if type == "apps/v1/ControllerRevision" else ANY
     is_struct = "/" in field.type and not field.type.startswith(("[]", "{}"))
     is_atomic = field.is_atomic or (is_struct and openapi.is_atomic(field.type))
+    if (type, name) == ("core/v1/PersistentVolumeSpec", "claimRef"):
+        is_atomic = False  # the only field that overrides its struct, with +structType=granular
     return Published(field.type, is_atomic, None if is_atomic else field.list_keys)
 
 

@@ -163,3 +163,15 @@ def test_what_is_no_configuration_is_refused(config: Any, code: int, why: str) -
     with pytest.raises(Unpatchable, match=why) as refused:
         apply(live, config, "kubectl", False, CONFIG_MAP, NOON)
     assert refused.value.code == code
+
+
+def test_the_fields_of_a_claim_ref_are_owned_separately() -> None:
+    """As in kube-apiserver 1.34, applying a reserved volume again keeps the binder's UID."""
+    reserved = {"namespace": "default", "name": "c1"}
+    kind = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "v1"}}
+    config = kind | {"spec": {"claimRef": reserved}}
+    live = applied(None, config)
+    assert owners(live)["kubectl"] == {"f:spec": {"f:claimRef": {"f:name": {}, "f:namespace": {}}}}
+    bound = live | {"spec": {"claimRef": reserved | {"uid": "u"}}}
+    live = track_update(live, bound, "binder", "core/v1/PersistentVolume", NOON)
+    assert applied(live, config, force=True)["spec"] == bound["spec"]
