@@ -103,13 +103,15 @@ def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the waiting assumed pods, and the unschedulable pods that the event may help."""
     keys = list(waiting_pods(memory))
     was, now = (each and each.metadata.uid for each in sides(event, Pod.kind))
+    arrivals = [event] if was and now and was != now and event.obj.spec.node_name else []
     if event.key in memory.assumed and was and (was != now or is_terminal(event.obj)):
         event = _leaving(event.old, memory.assumed[event.key].node_name)
     for key, failed in memory.failed.items():
         pod = None if failed.is_error else view.get(Pod, key)
         if pod and (profile := profile_for(memory, pod)):
             hints = [profile.plugins[name].hint for name in failed.plugins]
-            if not hints or any(hint is None or hint(pod, event) for hint in hints):
+            events = (event, *arrivals)  # a relist can replace an assumed pod with a bound one
+            if not hints or any(hint is None or hint(pod, e) for hint in hints for e in events):
                 keys.append(key)
     return tuple(keys)
 

@@ -13,11 +13,13 @@ from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.kube.oracle.stale_snapshots import node_facts, placement_facts
 from wavetank.invariants.kube.oracle.state import was_fault_injected
+from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import about
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import MakesRoom
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -149,15 +151,25 @@ def _preemption_premises(attempt: Attempt, node: str, victims: Sequence[str]) ->
     )
 
 
-@ghost("kube", start=lambda plane: Preemptors(), sees=(MakesRoom,))
+@ghost(
+    "kube",
+    start=lambda plane: Preemptors(),
+    sees=(MakesRoom, ApiEvent),
+    of=(Pod.kind,),
+    only=Only(verbs=("created",)),
+)
 def a_preemption_was_overtaken(
-    known: Preemptors, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+    known: Preemptors, before: ControlPlane, seen: MakesRoom | ApiEvent, after: ControlPlane
 ) -> Preemptors:
     """The preemptors whose room a nomination did not protect between two of their preemptions.
 
     It does not protect against other schedulers, higher priorities, changes to nodes, or faults.
-    Nor against pods that were already there: a lagging cache can still show earlier victims.
+    Nor against pods that were already there: a lagging cache can still show earlier victims. Nor
+    against pods that are created with a nodeName.
     """
+    if isinstance(seen, ApiEvent):
+        is_bypass = known.relied_on and seen.obj.spec.node_name
+        return Preemptors(overtaken=known.overtaken.union(known.relied_on)) if is_bypass else known
     pod = seen.view.get(Pod, seen.pod)
     if pod is None or seen.pod in known:
         return known
