@@ -29,6 +29,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once, recent
+from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
 
 DAEMON_SET_CONTROLLER = "daemonset-controller"
@@ -206,7 +207,7 @@ def _daemon_sets_with_freed_name(plane: ControlPlane, seen: ApiEvent) -> list[Da
     owner = plane.object(DaemonSet.kind, seen.key.rpartition("-")[0])
     if seen.verb != "deleted" or owner is None:
         return []
-    informer = plane.informers.get(REVISION, FrozenMap()).get(DAEMON_SET_CONTROLLER)
+    informer = plane.informers.get(REVISION, FrozenMap()).get(ProcessName(DAEMON_SET_CONTROLLER))
     shown = seen if informer is None else informer.objects.get(seen.key)
     is_noticed = shown and all(is_controlled_by(each.obj, owner) for each in (seen, shown))
     return [] if is_noticed else [owner]

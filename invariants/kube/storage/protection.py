@@ -20,6 +20,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 DOCS = "Kubernetes documentation: Storage Object in Use Protection"
@@ -82,7 +83,7 @@ def claims_of_unseen_pods(
     keys: frozenset[str], before: ControlPlane, seen: ApiEvent | ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
     """The claims not synced since one of their pods was deleted before the controller cached it."""
-    name = CONTROLLERS[CLAIM]
+    name = ProcessName(CONTROLLERS[CLAIM])
     if isinstance(seen, ReconcileBegan):
         return keys - {str(seen.key)} if keys and seen.process == name else keys
     if seen.kind != Pod.kind or seen.verb != "deleted" or name not in after.processes:
