@@ -5,12 +5,18 @@ from __future__ import annotations
 from attrs import evolve
 
 from tests.model.kubelet.scenes import Scene, container, pod, scene
+from wavetank.extensions import invariants_for
+from wavetank.generation.clusters import build_cluster
+from wavetank.invariants.checker import Checker
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.work import Restart
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.scenarios.player import Player
 
 PROXY = evolve(pod(container()), metadata=ObjectMeta("proxy", "kube-system"))
 KEY = "kube-system/proxy-n1"
@@ -47,3 +53,14 @@ def test_it_is_there_again_after_a_power_failure() -> None:
     now = now.does(Restart(kubelet_of("n1"))).kubelet_looks()
     assert runs(now) == ["static-60000"]
     assert now.plane.object("Pod", KEY).status.restart_count == 1
+
+
+def test_it_keeps_its_capacity_while_the_mirror_pod_is_created() -> None:
+    cluster = build_cluster({"subject": "static_pods", "other": "a", "cpu": "600m", "later": True})
+    run = Run(KUBE, cluster.config, Checker.of(KUBE, invariants_for(KUBE, "")))
+    player = Player(run, cluster)
+    for command in ("at kubelet:Create:Pod", "delay", "apply Pod", "settle", "release", "settle"):
+        player.play(command)
+    assert not run.findings
+    assert run.world.object("Pod", "default/a").status.reason == "OutOfcpu"
+    assert run.world.object("Pod", "default/static-n1").status.phase == "Running"
