@@ -160,7 +160,11 @@ def no_object_is_created_twice(
 
 @frozen
 class Rejections:
-    """A ``request`` that was rejected ``count`` times while the caches were at ``positions``."""
+    """A ``request`` that was rejected ``count`` times while the caches were at ``positions``.
+
+    ``positions`` ends with the remaining budgets for crashes: a restarted process knows nothing of
+    its earlier attempts.
+    """
 
     request: Request
     positions: tuple[int, ...]
@@ -212,6 +216,7 @@ def predictable_rejections(
     if not _is_predictable(after, seen):
         return rejections
     positions = tuple(each[name].position for each in after.informers.values() if name in each)
+    positions += tuple(after.faults.left.get(each, 0) for each in ("crash process", "crash node"))
     kept = [each for each in rejections.get(name, ()) if each.positions == positions]
     count = sum(each.count for each in kept if each.request == seen.request)
     others = [each for each in kept if each.request != seen.request]

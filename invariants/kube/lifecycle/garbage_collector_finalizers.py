@@ -270,6 +270,8 @@ def deletions_come_to_their_end(
         held = any(each in COLLECTOR_FINALIZERS for each in finalizers)
         if not held or not is_deleting(obj) or obj.kind not in watched:
             continue
+        if obj.metadata.deletion_timestamp == plane.clock:
+            continue  # judged in the next round: the Jobs of a CronJob may be deleted forever
         blockers = set(_blockers(obj, objects, missed))
         if blockers <= {CYCLE}:
             yield about(

@@ -38,6 +38,7 @@ from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
 
 MissedKeys = frozenset[tuple[str, str]]
 """Pairs of (controller, work queue key)."""
@@ -148,7 +149,7 @@ def _lost_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple
     controller = owner and _ADOPTERS.get((owner.kind, seen.kind))
     if not owner or not controller or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
         return
-    informer = plane.informers.get(seen.kind, FrozenMap()).get(controller)
+    informer = plane.informers.get(seen.kind, FrozenMap()).get(ProcessName(controller))
     if informer is None:
         return
     shown = informer.objects.get(seen.key)
