@@ -4,8 +4,8 @@
 
 Both versions hunt the same cluster, with the same seed and number of steps: the default one
 (``--plain``), or that of the manifests. The two processes take short turns, so that background load
-affects both alike. Their runs differ unless the versions choose the same actions, so the ratio
-varies with the seed.
+affects both alike. The versions choose different actions, which expand to different numbers of
+small steps, so the script also gives the ratio of checked small steps per CPU-second.
 """
 
 from __future__ import annotations
@@ -24,20 +24,36 @@ ROOT = Path(__file__).resolve().parents[1]
 
 TURN_SECONDS = 0.025
 
+COUNTING_MAIN = """
+import atexit, itertools, runpy, sys
+from wavetank.invariants.checker import Checker
+
+read, count = Checker.read, itertools.count()
+
+def counting(self, readings, before, action, transition):
+    next(count)
+    return read(self, readings, before, action, transition)
+
+Checker.read = counting
+atexit.register(lambda: print(next(count)))
+runpy.run_module("wavetank", run_name="__main__")
+"""
+"""Runs the command line of either version, and then prints the number of checked small steps."""
+
 
 def start_hunt(checkout: Path, arguments: Sequence[str]) -> subprocess.Popen[bytes]:
     """Start a hunt with the code of ``checkout``. The options are those that 0.1.0 accepts."""
     return subprocess.Popen(
-        [sys.executable, "-m", "wavetank", "hunt", "--no-save", *arguments],
+        [sys.executable, "-c", COUNTING_MAIN, "hunt", "--no-save", *arguments],
         cwd=checkout,
         env={**os.environ, "PYTHONPATH": str(checkout), "PYTHONDONTWRITEBYTECODE": ""},
-        stdout=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,
     )
 
 
-def cpu_seconds(checkouts: Sequence[Path], arguments: Sequence[str]) -> list[float]:
-    """Run the hunt in each checkout, in turns, and return the CPU time of each."""
+def measure(checkouts: Sequence[Path], arguments: Sequence[str]) -> list[tuple[float, int]]:
+    """Run the hunt in each checkout, in turns; return the CPU time and small steps of each."""
     hunts = [start_hunt(checkout, arguments) for checkout in checkouts]
     seconds: dict[int, float] = {}
     try:
@@ -59,7 +75,7 @@ def cpu_seconds(checkouts: Sequence[Path], arguments: Sequence[str]) -> list[flo
     finally:
         for hunt in hunts:
             hunt.kill()
-    return [seconds[hunt.pid] for hunt in hunts]
+    return [(seconds[hunt.pid], int(hunt.communicate()[0].split()[-1])) for hunt in hunts]
 
 
 def main() -> None:
@@ -75,13 +91,19 @@ def main() -> None:
     checkouts = options.release.resolve(), ROOT
     world = str(options.manifests.resolve()) if options.manifests else "kube"
     cluster = "--world", world, "--plain"
-    cpu_seconds(checkouts, [*cluster, "--budget", "1"])  # writes the bytecode caches
-    ratios = []
+    measure(checkouts, [*cluster, "--budget", "1"])  # writes the bytecode caches
+    ratios, rates = [], []
     for seed in options.seeds.split(","):
-        old, new = cpu_seconds(checkouts, [*cluster, "--seed", seed, "--budget", options.steps])
+        arguments = [*cluster, "--seed", seed, "--budget", options.steps]
+        (old, old_steps), (new, new_steps) = measure(checkouts, arguments)
         ratios.append(old / new)
-        print(f"seed {seed}: {old:.2f} s, now {new:.2f} s: {old / new:.2f}", flush=True)
-    print(f"{geometric_mean(ratios):.2f} times as fast")
+        rates.append(old / new * new_steps / old_steps)
+        print(
+            f"seed {seed}: {old_steps:,} small steps in {old:.2f} s, now {new_steps:,} in "
+            f"{new:.2f} s: {ratios[-1]:.2f}; per small step {rates[-1]:.2f}",
+            flush=True,
+        )
+    print(f"{geometric_mean(ratios):.2f} times as fast; per small step {geometric_mean(rates):.2f}")
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ required format.
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from ipaddress import ip_address, ip_network
 
 _LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
@@ -18,12 +19,15 @@ _QUALIFIED = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]\Z")
 _KEY = re.compile(r"[-._a-zA-Z0-9]+\Z")
 _PORT_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?\Z")
 
+_match_subdomain = lru_cache(1024)(_SUBDOMAIN.match)
+_match_qualified = lru_cache(1024)(_QUALIFIED.match)
+
 
 def not_a_subdomain(text: str, most: int = 253) -> str | None:
     """Check for a lowercase RFC 1123 subdomain, the format of most object names."""
     if len(text) > most:
         return f"must be no more than {most} characters"
-    if _SUBDOMAIN.match(text):
+    if _match_subdomain(text):
         return None
     return (
         "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or "
@@ -64,7 +68,7 @@ def not_a_qualified_name(text: str) -> str | None:
         return "name part must be non-empty"
     if len(name) > 63:
         return "name part must be no more than 63 characters"
-    if _QUALIFIED.match(name):
+    if _match_qualified(name):
         return None
     return (
         "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and "

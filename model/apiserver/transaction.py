@@ -6,6 +6,7 @@ immediately on the atomic store, or through Raft on etcd.
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.kinds import store_key_of
@@ -82,8 +83,13 @@ def remove(found: KeyValue, obj: Any, *, by_update: bool = False) -> Prepared:
     return Prepared("deleted", obj, _if_still(key, found.mod_revision, DeleteRange(key)), by_update)
 
 
+@lru_cache(1024)
+def _read(key: str) -> tuple[Range]:
+    return (Range(key),)
+
+
 def _if_still(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
-    return Txn((Compare(key, "mod_revision", mod_revision),), (write,), (Range(key),))
+    return Txn((Compare(key, "mod_revision", mod_revision),), (write,), _read(key))
 
 
 def respond(prepared: Prepared, result: TxnReply, terms: Terms = IN_WORLDS) -> Response:

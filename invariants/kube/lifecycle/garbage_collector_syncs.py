@@ -14,6 +14,7 @@ from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.state import (
     has_rare_operations,
     processes,
+    processes_where,
 )
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.apiserver.requests import Delete, Get
@@ -177,6 +178,7 @@ def the_collector_looks_at_what_may_be_garbage(
     "kube",
     source="garbagecollector.go: attemptToDeleteItem, live read of the owner",
     each=processes,
+    when=processes_where(GARBAGE_COLLECTORS.__contains__),
 )
 def an_owner_is_looked_for(name: str, process: Process) -> bool:
     """The garbage collector is reading an owner that it does not know from the API server."""

@@ -33,6 +33,17 @@ informers = attrgetter("informers")
 """The informers, by stream and process."""
 
 
+def processes_where(is_wanted: Callable[[str], bool]) -> Callable[[ControlPlane], tuple[Any, ...]]:
+    """Return an accessor for ``when=``: the processes whose names pass the test."""
+    wanted = once(lambda names: tuple(filter(is_wanted, names)))
+
+    @depends_on("processes")
+    def selected(plane: ControlPlane) -> tuple[Any, ...]:
+        return tuple(map(plane.processes.get, wanted(plane.names)))
+
+    return selected
+
+
 @depends_on("config")
 def no_state(plane: ControlPlane) -> None:
     """Read no state, so that an invariant is checked only when its ghost variables change."""

@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import always, eventually, sometimes, transit
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler
-from wavetank.invariants.kube.oracle.state import no_state, processes, stored_keys
+from wavetank.invariants.kube.oracle.state import no_state, processes, processes_where, stored_keys
 from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind
@@ -24,11 +24,14 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
+_schedulers = processes_where(is_scheduler)
+
 
 @always(
     "kube",
     source="schedule_one.go: an assumed pod is not scheduled again",
     each=processes,
+    when=_schedulers,
 )
 def one_binding_a_pod_is_under_way(name: str, process: Process) -> Iterator[str]:
     """The scheduler sends no second binding for a pod while the first is in flight."""
@@ -110,7 +113,7 @@ def a_binding_was_refused(nothing: None, was_refused: bool) -> bool:
     return was_refused
 
 
-@sometimes("kube", source="kubernetes/kubernetes issue 106361", each=processes)
+@sometimes("kube", source="kubernetes/kubernetes issue 106361", each=processes, when=_schedulers)
 def room_is_taken_by_an_assumed_pod_alone(name: str, process: Process) -> bool:
     """The scheduler has bound a pod that its cache does not show as bound, and another pod is
     waiting.
