@@ -9,7 +9,7 @@ kind.
 from __future__ import annotations
 
 from base64 import b64decode
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.amount_validation import count_or_percent
@@ -54,6 +54,7 @@ from wavetank.model.api.pod_validation import EPHEMERAL, pod_spec_is_good
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.struct_rules import carried_is_good
 from wavetank.model.api.wire import ABSENT, camel
+from wavetank.model.same import recent
 
 Causes = Iterator[Cause]
 Rule = Callable[[Any], Causes]
@@ -72,14 +73,14 @@ def metadata_is_good(obj: KubeObject, not_a_name: NameRule) -> Causes:
     yield from _name(metadata, not_a_name)
     if metadata.namespace and (why := not_a_label(metadata.namespace)) is not None:
         yield Cause("metadata.namespace", INVALID, f"{metadata.namespace!r}: {why}")
-    yield from labels_are_good(metadata.labels, "metadata.labels")
-    for key in metadata.annotations:
-        if (why := not_a_qualified_name(key.lower())) is not None:
-            yield Cause("metadata.annotations", INVALID, f"the annotation {key!r}: {why}")
-    if sum(len(k) + len(v) for k, v in metadata.annotations.items()) > ANNOTATIONS_MOST:
-        what = f"must have at most {ANNOTATIONS_MOST} bytes"
-        yield Cause("metadata.annotations", "FieldValueTooLong", what)
-    yield from _owners(metadata.owner_references)
+    if metadata.labels:
+        yield from _label_causes(metadata.labels)
+    if metadata.annotations:
+        yield from _annotations(metadata.annotations)
+    if metadata.owner_references:
+        yield from _owners(metadata.owner_references)
+    if not metadata.finalizers:
+        return
     for number, finalizer in enumerate(metadata.finalizers):
         yield from key_is_good(finalizer, "metadata.finalizers")
         if is_built_in(obj) and obj.kind not in _TAKE_ANY_FINALIZER:
@@ -87,6 +88,21 @@ def metadata_is_good(obj: KubeObject, not_a_name: NameRule) -> Causes:
     if {"orphan", "foregroundDeletion"} <= set(metadata.finalizers):
         what = "finalizer orphan and foregroundDeletion cannot be both set"
         yield Cause("metadata.finalizers", INVALID, what)
+
+
+@recent(256)
+def _label_causes(labels: Mapping[str, str]) -> tuple[Cause, ...]:
+    """Validate an object's labels. Most updates keep them, and pods share their template's."""
+    return tuple(labels_are_good(labels, "metadata.labels"))
+
+
+def _annotations(annotations: Mapping[str, str]) -> Causes:
+    for key in annotations:
+        if (why := not_a_qualified_name(key.lower())) is not None:
+            yield Cause("metadata.annotations", INVALID, f"the annotation {key!r}: {why}")
+    if sum(len(k) + len(v) for k, v in annotations.items()) > ANNOTATIONS_MOST:
+        what = f"must have at most {ANNOTATIONS_MOST} bytes"
+        yield Cause("metadata.annotations", "FieldValueTooLong", what)
 
 
 _TAKE_ANY_FINALIZER = (

@@ -25,6 +25,7 @@ from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
+from wavetank.model.same import recent
 
 HASHES = 2
 """Number of template hash values. The real hash has 27^10, so it collides too, but rarely."""
@@ -53,8 +54,13 @@ def template_hash(template: PodTemplate, collision_count: int) -> str:
 
     The hash covers the template's JSON, so it does not depend on which fields the model reads.
     """
-    hashed = str(int(digest(freeze(encode(template, terse=True))), 16) % HASHES)
+    hashed = _hash_of(template)
     return f"{hashed}c{collision_count}" if collision_count else hashed
+
+
+@recent(256)
+def _hash_of(template: PodTemplate) -> str:
+    return str(int(digest(freeze(encode(template, terse=True))), 16) % HASHES)
 
 
 def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:

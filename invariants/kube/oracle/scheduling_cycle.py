@@ -31,6 +31,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import once
 
 MAX_CHECKED_NODES = 16
 """The largest cluster in which invariants evaluate every node after every event."""
@@ -186,3 +187,9 @@ class Attempt:
     def surely_fits(self, name: str, placed: PlacedPods | None = None) -> bool:
         """Return whether the node must be accepted. ``placed`` replaces the other pods."""
         return self.find_conflict(name, placed) is None and self.is_certain(name, placed)
+
+
+@once
+def shared_attempt(view: View, memory: Any, pod: Pod) -> Attempt:
+    """Return the attempt, with what other invariants have computed for it in the same step."""
+    return Attempt(view, memory, pod)

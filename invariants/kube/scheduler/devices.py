@@ -15,7 +15,7 @@ from typing import Any
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import scheduling_decision
-from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
+from wavetank.invariants.kube.oracle.scheduling_cycle import shared_attempt
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Asked, Reserves
@@ -39,7 +39,7 @@ def devices_are_not_overcommitted(
     pod = choice and seen.view.get(Pod, choice[0])
     if not choice or not pod or not pod.spec.rest.get("resourceClaims"):
         return
-    view, node, attempt = seen.view, choice[1], Attempt(seen.view, seen.memory, pod)
+    view, node, attempt = seen.view, choice[1], shared_attempt(seen.view, seen.memory, pod)
     slices: list[Any] = [each.spec.rest for each in view.list("ResourceSlice")]
     if not attempt.has_default_filters or not all(map(_is_exclusive, slices)):
         return

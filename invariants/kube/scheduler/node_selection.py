@@ -16,7 +16,10 @@ from wavetank.invariants.kube.oracle.scheduling import (
     scheduler_names,
     scheduling_decision,
 )
-from wavetank.invariants.kube.oracle.scheduling_cycle import MAX_CHECKED_NODES, Attempt
+from wavetank.invariants.kube.oracle.scheduling_cycle import (
+    MAX_CHECKED_NODES,
+    shared_attempt,
+)
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Asked, Reserves
@@ -62,7 +65,7 @@ def the_scheduler_picks_the_best_node(
     if choice is None or not 1 < len(seen.view.cache(Node)) <= MAX_CHECKED_NODES:
         return
     pod, chosen = seen.view.get(Pod, choice[0]), choice[1]
-    attempt = pod and Attempt(seen.view, seen.memory, pod)
+    attempt = pod and shared_attempt(seen.view, seen.memory, pod)
     if not attempt or not all(map(attempt.is_certain, attempt.nodes)):
         return
     feasible = [name for name in attempt.nodes if attempt.find_conflict(name) is None]

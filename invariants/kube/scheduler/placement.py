@@ -35,7 +35,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
     namespace_labels,
     scheduling_decision,
 )
-from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
+from wavetank.invariants.kube.oracle.scheduling_cycle import shared_attempt
 from wavetank.invariants.kube.oracle.stale_snapshots import bound_from_a_stale_snapshot
 from wavetank.invariants.kube.oracle.state import is_not_a_success, runs_controllers
 from wavetank.invariants.kube.oracle.volumes import (
@@ -90,7 +90,7 @@ def the_scheduler_binds_where_the_pod_fits(
             "scheduler's cache"
         )
         return
-    why = Attempt(view, seen.memory, pod).find_conflict(name)
+    why = shared_attempt(view, seen.memory, pod).find_conflict(name)
     if why is not None:
         yield (
             f"{seen.sentence()}, although the node fails a filter in the scheduler's own "
