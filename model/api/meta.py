@@ -41,7 +41,7 @@ class OwnerReference:
     rest: Rest = NOTHING
 
 
-@frozen(slots=False)
+@frozen
 class ObjectMeta:
     """Standard object metadata.
 
