@@ -36,6 +36,7 @@ from wavetank.model.api.wire import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import recent
 from wavetank.model.values import frozen
 
 T = TypeVar("T")
@@ -228,8 +229,7 @@ def filled(value: Any) -> Any:
     Also drops the original spelling of any field that has changed since decoding.
     """
     if isinstance(value, tuple):
-        items = tuple(map(filled, value))
-        return value if all(map(is_, items, value)) else items
+        return _filled_items(value)
     if value is None:
         return value
     changes: dict[str, Any] = {}
@@ -242,6 +242,13 @@ def filled(value: Any) -> Any:
         if kept != dict(value.rest):
             changes["rest"] = FrozenMap(kept) if kept else NOTHING
     return evolve(value, **changes) if changes else value
+
+
+@recent(256)
+def _filled_items(values: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Fill a list, such as the containers that all the pods of a template share."""
+    items = tuple(map(filled, values))
+    return values if all(map(is_, items, values)) else items
 
 
 def _still_said(value: Any) -> dict[str, Any]:

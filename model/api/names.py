@@ -19,6 +19,7 @@ _QUALIFIED = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]\Z")
 _KEY = re.compile(r"[-._a-zA-Z0-9]+\Z")
 _PORT_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?\Z")
 
+_match_label = lru_cache(1024)(_DNS_LABEL.match)
 _match_subdomain = lru_cache(1024)(_SUBDOMAIN.match)
 _match_qualified = lru_cache(1024)(_QUALIFIED.match)
 
@@ -39,7 +40,7 @@ def not_a_label(text: str, most: int = 63) -> str | None:
     """Check for a lowercase RFC 1123 label, the format of namespace and container names."""
     if len(text) > most:
         return f"must be no more than {most} characters"
-    if _DNS_LABEL.match(text):
+    if _match_label(text):
         return None
     return (
         "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and "

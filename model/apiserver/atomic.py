@@ -48,7 +48,7 @@ class Handled:
 def ask_itself(handled: Handled, cache: WatchCache) -> Handled:
     """Advance the handler for as long as its own server can complete its operations locally."""
     running, mint = handled.running, handled.mint
-    while isinstance(running, Waiting):
+    while isinstance(running, Waiting) and type(running.asked) in ANSWERED_AT_ONCE:
         match running.asked:
             case FromCache(kind, key):
                 running = resume(running, cache.objects.get(kind, NO_OBJECTS).get(key))

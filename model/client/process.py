@@ -75,6 +75,8 @@ REQUESTS = frozenset(get_args(Request))
 
 ANSWERED_AT_ONCE.update((Elapsed, Enqueue, Inspect, Look, Recall, Remember, Spawn, Stand, Tell))
 
+_MACHINE_COMMANDS = frozenset(get_args(MachineCommand))
+
 _ABOUT_AN_OBJECT = (Create, Update, UpdateStatus)
 
 _OURS = "wavetank.model."
@@ -311,6 +313,15 @@ def _run(
             break
         reply: Any = None
         match ask:
+            case _ if type(ask) in _MACHINE_COMMANDS:
+                if machine is None:
+                    raise NoProgram(
+                        f"{place_of(step)}: yields a machine command, but {process.name} does not "
+                        "run on a node"
+                    )
+                machine, happened = perform(machine, ask)
+                events.extend(happened)
+                reply = machine if isinstance(ask, Inspect) else None
             case Recall():
                 reply = process.memory
             case Remember(memory):
@@ -332,15 +343,6 @@ def _run(
                 process = evolve(process, queue=enqueue(process.queue, keys))
             case Spawn():
                 spawned.append(ask)
-            case _ if isinstance(ask, MachineCommand):
-                if machine is None:
-                    raise NoProgram(
-                        f"{place_of(step)}: yields a machine command, but {process.name} does not "
-                        "run on a node"
-                    )
-                machine, happened = perform(machine, ask)
-                events.extend(happened)
-                reply = machine if isinstance(ask, Inspect) else None
             case _:
                 raise NoProgram(
                     f"{place_of(step)}: yields {ask!r}, which is not a request; a reconcile must "

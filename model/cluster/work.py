@@ -129,7 +129,7 @@ def is_cut(plane: ControlPlane, process: ProcessName) -> bool:
 
 def _node_of(process: ProcessName) -> NodeName:
     """Return the node that the process runs on, or the process's own name if it has no node."""
-    return NodeName(process.removeprefix("kubelet-").removeprefix("kube-proxy-"))
+    return process.removeprefix("kubelet-").removeprefix("kube-proxy-")
 
 
 def _processes(plane: ControlPlane) -> Domains:

@@ -17,7 +17,8 @@ from wavetank.conform.json_lines import read_json_lines
 
 def test_no_recorder_binds_or_advertises_an_address_outside_loopback():
     sources = [*ROOT.glob("wavetank/conform/**/*.py"), *ROOT.glob("wavetank/real_etcd/*.py")]
-    flag = r"--[\w-]*(?:address|-ip|urls|master)=(?:https?://)?(\d+\.\d+\.\d+\.\d+)"
+    sources += ROOT.glob("wavetank/live/*.py")
+    flag = r"(?:--[\w-]*(?:address|-ip|urls|master)=|https?://)(\d+\.\d+\.\d+\.\d+)"
     addresses = [each for path in sources for each in re.findall(flag, path.read_text())]
     assert len(addresses) >= 8
     assert [each for each in addresses if not ip_address(each).is_loopback] == []
