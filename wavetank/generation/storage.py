@@ -8,6 +8,7 @@ from wavetank.generation.choices import Choices
 from wavetank.generation.draft import Draft, Manifest, merged
 from wavetank.generation.nodes import HOSTNAME, ZONE
 from wavetank.generation.placement import expression
+from wavetank.model.cluster.edits import ObjectPatch
 
 DRIVER = "disk.example.com"
 CLASS = "standard"
@@ -78,6 +79,10 @@ def add_storage(choices: Choices, draft: Draft, volumes: tuple[int, ...] = (0,))
     count = choices.pick("volumes", *volumes)
     is_manual = any(volumes) and choices.flag("manual", 3)
     in_zone_b = [{"matchLabelExpressions": [{"key": ZONE, "values": ["zone-b"]}]}]
+    expands = any(volumes) and choices.flag("expands", 5)
+    if expands:
+        growth = ObjectPatch("PersistentVolumeClaim", "default/*", CLAIM_TRAITS["large"])
+        draft.extend("patches", growth)
     draft.add(
         "StorageClass",
         CLASS,
@@ -86,6 +91,7 @@ def add_storage(choices: Choices, draft: Draft, volumes: tuple[int, ...] = (0,))
         else {"annotations": {_DEFAULT: "true"}},
         provisioner="kubernetes.io/no-provisioner" if is_manual else DRIVER,
         volumeBindingMode="WaitForFirstConsumer" if choices.flag("waits") else "Immediate",
+        allowVolumeExpansion=expands or None,
         reclaimPolicy=choices.pick("reclaimPolicy", "Delete", "Delete", "Retain"),
         allowedTopologies=in_zone_b if any(volumes) and choices.flag("zonal", 6) else None,
     )

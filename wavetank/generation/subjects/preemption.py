@@ -49,6 +49,9 @@ def preemption(choices: Choices, draft: Draft) -> None:
         }
         namespace = budget.pick("namespace", *("default",) * 5, "shop")
         draft.add("PodDisruptionBudget", "web", metadata={"namespace": namespace}, spec=fields)
+    if value := choices.pick("defaultClass", *(None,) * 4, 50, -50):
+        fields = {"value": value, "globalDefault": choices.pick("globalDefault", True, False)}
+        draft.objects.insert(0, manifest("PriorityClass", "default", **fields))
     add_scheduler(choices, draft, "no preemption", "one candidate", "1.20")
     draft.emphasis["apply"] = 6
 
