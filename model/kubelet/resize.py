@@ -24,10 +24,12 @@ RETRY_SECONDS = 10
 def after_resize(machine: Machine, pod: Pod, sandbox: Sandbox) -> Sandbox:
     """Return the sandbox after an attempt to give it the size in the pod's spec.
 
-    If there is nothing to change, return the same object.
+    If there is nothing to change, return the same object. After a reboot, only the pod's status
+    shows a pending resize, which the user may have withdrawn meanwhile.
     """
     desired = sizes_of(pod.spec)
-    if not sandbox.allocated or (desired == sandbox.allocated and not sandbox.resize):
+    was_resized = sandbox.resize or condition(pod.status.conditions, RESIZE_PENDING)
+    if not sandbox.allocated or (desired == sandbox.allocated and not was_resized):
         return sandbox
     requests, allocatable = requests_of(pod.spec), machine.node.status.allocatable
     if desired == sandbox.allocated or not lacking(machine.without_pod(sandbox.uid), requests):
