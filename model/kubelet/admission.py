@@ -123,7 +123,7 @@ def admit_all(view: View, memory: Memory) -> Program[Ask, Any, None]:
         ):
             continue
         sandbox = machine.pods.get(pod.metadata.uid)
-        if sandbox is not None and sandbox.allocated not in ((), sizes_of(pod.spec)):
+        if sandbox and (sandbox.resize or sandbox.allocated not in ((), sizes_of(pod.spec))):
             pod = evolve(pod, status=with_sizes(pod.status, pod.spec, sandbox.allocated))
         reason = admission_refusal(admitted, pod, node)
         if reason is None:

@@ -110,6 +110,13 @@ def _is_defaulted(kind: str, path: Path, old: Any, new: Any) -> bool:
     )
 
 
+def _has_limit_range(plane: ControlPlane, pod: Any) -> bool:
+    """Return whether a LimitRange of the pod's namespace is stored, or may still be cached."""
+    ranges = (*plane.objects("LimitRange"), *plane.config.objects, *plane.config.edits)
+    namespace = pod.metadata.namespace
+    return any(e.kind == "LimitRange" and e.metadata.namespace == namespace for e in ranges)
+
+
 def _may_be_mutated(plane: ControlPlane) -> bool:
     """Return whether a mutating webhook, which may change any field, can be in effect."""
     kind, config = MutatingWebhookConfiguration.kind, plane.config
@@ -127,7 +134,8 @@ def a_patch_changes_only_its_fields(
     The API server may also add defaults, and adjust a Service to a new type or policy. A strategic
     patch replaces a PodDisruptionBudget's selector as a whole. An apply that gives up the last
     owned key of a map removes the map, and the model's controllers own none of the keys that they
-    set. A cluster with a mutating admission webhook is exempt.
+    set. LimitRanger gives defaults to the containers of a resized pod (``SupportsAttributes``). A
+    cluster with a mutating admission webhook is exempt.
     """
     for event in observed:
         request = event.request
@@ -140,6 +148,8 @@ def a_patch_changes_only_its_fields(
             named.append(("spec",))
         if (event.kind, request.type) == ("PodDisruptionBudget", "strategic"):
             named += [("spec", "selector")] * ("selector" in (request.body.get("spec") or ()))
+        if request.subresource == "resize" and _has_limit_range(before, event.obj):
+            named += [("spec", "containers"), ("spec", "initContainers")]
         for path, old, new in _changes(encode_object(event.before), encode_object(event.obj)):
             is_named = any(path[: len(each)] == each[: len(path)] for each in named)
             is_explained = is_named or _is_defaulted(event.kind, path, old, new)

@@ -31,6 +31,7 @@ from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodRejected, PodStarted
@@ -109,12 +110,25 @@ def _nodes_read(observed: Iterable[object]) -> list[Node | None]:
     ]
 
 
+def _as_checkpointed(pod: Pod, machine: Machine) -> Pod:
+    """Return a resized pod at the size that its node allocated, which its status may not list."""
+    sandbox, spec = machine.pods.get(pod.metadata.uid), pod.spec
+    if sandbox is None or not sandbox.resize or not pod.status.container_statuses:
+        return pod
+    whole, *sizes = sandbox.allocated
+    pairs = zip(spec.init_containers + spec.containers, sizes, strict=True)
+    sized, count = [evolve(each, resources=size) for each, size in pairs], len(spec.init_containers)
+    init, main = tuple(sized[:count]), tuple(sized[count:])
+    return Pod(pod.metadata, evolve(spec, resources=whole, init_containers=init, containers=main))
+
+
 def _startup_decisions(
     seen: ReconcileBegan, machine: Machine, after: ControlPlane
 ) -> tuple[list[Pod], list[Pod]]:
     """Return the pods that a starting kubelet has to decide on, and those that it admitted."""
     rejected = after.processes[seen.process].memory.refused
     pods = [p for p in seen.view.list(Pod) if not (is_terminal(p) or is_static(machine, key_of(p)))]
+    pods = [_as_checkpointed(pod, machine) for pod in pods]
     return pods, [pod for pod in pods if pod.metadata.uid not in rejected]
 
 
