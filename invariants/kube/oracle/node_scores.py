@@ -21,6 +21,7 @@ from wavetank.invariants.feasibility.problem import (
 from wavetank.invariants.kube.oracle.filters import is_same_domain, term_selects
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests, total_requests
+from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.invariants.kube.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.model.api.affinity import PodAffinityTerm
@@ -70,7 +71,7 @@ def _with_default_requests(pod: Pod) -> Pod:
 
     A pod on a node that has pod-level requests gets them only for what it does not request at all.
     """
-    return evolve(pod, spec=_spec_with_default_requests(pod.spec))
+    return Pod(pod.metadata, _spec_with_default_requests(reserved_spec(pod)))
 
 
 @recent(256)

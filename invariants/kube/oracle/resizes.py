@@ -18,10 +18,11 @@ def pending_resize_reason(pod: Pod) -> str:
     return next((c.reason for c in pod.status.conditions if c.type == "PodResizePending"), "")
 
 
-def reserved_spec(pod: Pod, *, with_desired: bool = True) -> PodSpec:
+def reserved_spec(pod: Pod, *, with_desired: bool = True, only_listed: bool = False) -> PodSpec:
     """Return the spec with the largest of the desired, allocated and actual resources.
 
-    Desired resources do not count if the resize is infeasible, or without ``with_desired``.
+    Desired resources do not count if the resize is infeasible, or without ``with_desired``. They
+    still stand in where the status lists no amount, except with ``only_listed``.
     """
     spec, statuses = pod.spec, pod.status.container_statuses
     if not statuses or "resources" not in statuses[0].rest:
@@ -30,7 +31,7 @@ def reserved_spec(pod: Pod, *, with_desired: bool = True) -> PodSpec:
     reported = {each.name: each.rest for each in (*pod.status.init_container_statuses, *statuses)}
 
     def largest(desired: FrozenMap[str, int], *listed: Any) -> FrozenMap[str, int]:
-        amounts = dict(desired) if with_desired or not any(listed) else {}
+        amounts = dict(desired) if with_desired or not (only_listed or any(listed)) else {}
         for name, text in (item for each in listed if each for item in each.items()):
             amounts[name] = max(amounts.get(name, 0), parse_amount(name, str(text)))
         return FrozenMap(amounts)
