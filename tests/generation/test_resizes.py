@@ -41,7 +41,7 @@ FAULTS = {
     ),
     "an undone resize stays pending": (
         "pod_resize",
-        ("kubelet.resize", "after_resize", " and not sandbox.resize", ""),
+        ("kubelet.resize", "after_resize", " and not was_resized", ""),
         "resizes_complete_or_are_pending",
     ),
     "a restarted kubelet admits the desired size": (

@@ -14,7 +14,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from threading import Thread
 from typing import IO, Any, Self
@@ -25,6 +25,9 @@ from wavetank.support.watchdog import release, watch
 
 TAIL_LINES, TAIL_WIDTH = 5, 300
 """Number of output lines in an error message, and the maximum length of each."""
+
+KILL_TIMEOUT = 10
+"""Seconds to wait for a killed program to exit."""
 
 _GO_PANIC = re.compile(r"(panic|fatal error): ")
 
@@ -153,7 +156,9 @@ class Process:
         if child := self._child:
             child.kill()
             release(child.pid)
-            child.wait()
+            # An interrupt inside Popen.poll can leave its lock held, and wait() would then hang.
+            with suppress(subprocess.TimeoutExpired):
+                child.wait(KILL_TIMEOUT)
             self._finish_log()
             if child.stdout is not None and self._reader is None:
                 child.stdout.close()
