@@ -225,17 +225,18 @@ def test_a_failed_machine_is_told_as_a_story_and_saved(session: pytest.Pytester)
 def test_the_trace_of_an_own_invariant_fails_where_that_is_not_loaded(
     session: pytest.Pytester,
 ) -> None:
-    session.makepyfile(mine=OWN_INVARIANT)
-    own = ("--tank-invariants", "mine.py")
+    """The file's name is unique: a forked session inherits what other tests have loaded."""
+    session.makepyfile(keeps_out=OWN_INVARIANT)
+    own = ("--tank-invariants", "keeps_out.py")
     _run(session, *own, "--tank-invariant", "member_2_keeps_out").assert_outcomes(failed=1)
     result = _run(session)
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["*the trace needs --with mine.py*"])
+    result.stdout.fnmatch_lines(["*the trace needs --with keeps_out.py*"])
     _run(session, *own).stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
-    session.makeini("[pytest]\ntank_with = mine.py")
+    session.makeini("[pytest]\ntank_with = keeps_out.py")
     _run(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
     session.makeini("[pytest]")
-    session.makepyfile(test_mine="import mine")
+    session.makepyfile(test_mine="import keeps_out")
     _run(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
 
 
