@@ -26,6 +26,7 @@ from typing import Any, NamedTuple
 from wavetank.cli.command_parser import CommandParser, finish_command, leaf_parsers, subcommands_of
 from wavetank.cli.streams import CONTROL_ESCAPES, discard_output, tolerate_closed_pipes
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
 from wavetank.support.input_warnings import on_warning
 from wavetank.support.interrupts import sigterm_as_interrupt
 from wavetank.version import __version__
@@ -232,14 +233,6 @@ def _selected_parser(
             inner: argparse.ArgumentParser = action.choices[chosen]
             return _selected_parser(inner, options)
     return top
-
-
-GC_THRESHOLD = 200_000
-"""Number of allocations between garbage collections (Python's default is 700).
-
-wavetank creates almost no reference cycles, and collection takes a tenth of a command's startup
-time at the default.
-"""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

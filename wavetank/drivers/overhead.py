@@ -11,8 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from time import perf_counter
 
-GC_THRESHOLD = 200_000
-"""Allocations between garbage collections. States have no cycles, so collecting frees nothing."""
+from wavetank.support.garbage_collection import GC_THRESHOLD
 
 _PROVIDERS = "hypothesis.internal.conjecture.providers"
 _TIMING = "hypothesis.internal.conjecture.junkdrawer"
