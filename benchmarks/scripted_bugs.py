@@ -23,7 +23,7 @@ from wavetank.hunts.harm import search_for_harm
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Level
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run, forget_initial_states
 from wavetank.runs.shrink import shrink
@@ -35,7 +35,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 def record_script(name):
     """Run a bug's script, and return the configuration and actions of the last cluster in it."""
     origins, last = {}, []
-    step, transitions = Layer.step, Layer.transitions
+    step, transitions = Model.step, Model.transitions
 
     def note(before, action, after):
         if isinstance(after, ControlPlane):
@@ -43,7 +43,7 @@ def record_script(name):
             last[:] = origins[id(after)] = after, config, (*actions, action)
 
     def noting_step(layer, state, action):
-        with patch.object(Layer, "transitions", transitions):
+        with patch.object(Model, "transitions", transitions):
             done = step(layer, state, action)
         note(state, action, done.world)
         return done
@@ -54,7 +54,7 @@ def record_script(name):
             state = done.world
             yield small, done
 
-    with patch.multiple(Layer, step=noting_step, transitions=noting_transitions):
+    with patch.multiple(Model, step=noting_step, transitions=noting_transitions):
         import_module(f"tests.defects.upstream.{name.lower()}").harm()
     return last[1], last[2]
 

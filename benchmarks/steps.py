@@ -17,7 +17,7 @@ from wavetank.drivers.random_walk import generate_episodes
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.worlds import layer_named
 
 STEPS = {"raft": 6_000, "etcd": 3_000, "kube": 2_000, "full": 800}
@@ -26,7 +26,7 @@ SMALL = SmallSteps()
 
 
 def steps_a_second(
-    layer: Layer[Any], invariants: Iterable[Invariant], steps: int
+    layer: Model[Any], invariants: Iterable[Invariant], steps: int
 ) -> tuple[float, float]:
     """Return actions and small steps per CPU second in the default configuration, over some
     seeds.

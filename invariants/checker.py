@@ -31,7 +31,7 @@ from wavetank.invariants.invariant import Invariant, Kind, reject_private_reads
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer, Transition
+from wavetank.model.world import Action, Model, Transition
 
 if TYPE_CHECKING:
     from wavetank.invariants.deadlines.stopwatch import Stopwatch
@@ -81,7 +81,7 @@ class Checker(Generic[W]):
     ``layer`` is the model, and ``invariants`` are the invariants on its components.
     """
 
-    layer: Layer[W]
+    layer: Model[W]
     invariants: tuple[Invariant, ...]
     _turns: Dispatcher = field(init=False, repr=False, eq=False)
     _stopwatch: Stopwatch | None = field(init=False, repr=False, eq=False)
@@ -102,7 +102,7 @@ class Checker(Generic[W]):
         return Stopwatch(self.layer, timed, self._view)
 
     @classmethod
-    def of(cls, layer: Layer[W], invariants: Iterable[Invariant]) -> Checker[W]:
+    def of(cls, layer: Model[W], invariants: Iterable[Invariant]) -> Checker[W]:
         """Build a checker from the ``invariants`` whose component exists in the model."""
         names = {component.name for component in layer.components}
         return cls(layer, tuple(inv for inv in invariants if inv.component in names))

@@ -13,13 +13,13 @@ from typing import Any
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults, Strike, fault_rule
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import SMALL_STEPS_MOST, Action, Layer, Observation, Rule, Transition
+from wavetank.model.world import SMALL_STEPS_MOST, Action, Model, Observation, Rule, Transition
 
 _AMPLE = SMALL_STEPS_MOST + 1
 """A budget that one step cannot exhaust."""
 
 
-def custom_fault_rule(rule: Rule[Any], layer: Layer[Any]) -> Rule[Any]:
+def custom_fault_rule(rule: Rule[Any], layer: Model[Any]) -> Rule[Any]:
     """Return the result of ``fault_rule`` as a rule whose step can take the actions of ``layer``.
 
     The step either returns a ``Transition``, or is a generator that yields actions and is sent the
@@ -57,7 +57,7 @@ def custom_fault_rule(rule: Rule[Any], layer: Layer[Any]) -> Rule[Any]:
     )
 
 
-def _taken(layer: Layer[Any], steps: Generator[Any, Any, Any], world: Any) -> Transition[Any]:
+def _taken(layer: Model[Any], steps: Generator[Any, Any, Any], world: Any) -> Transition[Any]:
     observed: list[Observation] = []
     action = _next_enabled(layer, steps, None, world)
     for _ in range(SMALL_STEPS_MOST):
@@ -70,7 +70,7 @@ def _taken(layer: Layer[Any], steps: Generator[Any, Any, Any], world: Any) -> Tr
     raise RuntimeError(f"the fault takes more than {SMALL_STEPS_MOST} steps")
 
 
-def _next_enabled(layer: Layer[Any], steps: Any, sent: Any, world: Any) -> Action | None:
+def _next_enabled(layer: Model[Any], steps: Any, sent: Any, world: Any) -> Action | None:
     """Resume the generator with ``sent``, and return its next action that is enabled, or None."""
     try:
         action = steps.send(sent)

@@ -4,10 +4,10 @@ A *state* (``world`` in the code) is one frozen value that holds everything in t
 in memory, on disk and on the network. An *action* is a small frozen value that makes one
 nondeterministic choice (deliver this message, crash that member). A *rule* defines one kind of
 action: its possible values, when it is enabled and its effect. A *schedule* defines a compound
-action that expands to many small steps. A :class:`Layer` is a model (``raft``, ``etcd``, ``kube``,
-``full``): a table of rules and schedules, and an initial state.
+action that expands to many small steps. A :class:`Model` (``raft``, ``etcd``, ``kube``,
+``full``) is a table of rules and schedules, and an initial state.
 
-This module is independent of any model. ``Layer.step`` is deterministic: the same state and action
+This module is independent of any model. ``Model.step`` is deterministic: the same state and action
 always give the same transition. A failure inside the modelled system is a value in the state or an
 observation. :class:`NotEnabled` means that a *driver* requested an impossible step.
 """
@@ -299,7 +299,7 @@ SMALL_STEPS_MOST = 100_000
 
 @keyword_aliases(recovery="calm")
 @frozen
-class Layer(Generic[W]):
+class Model(Generic[W]):
     """A model that the simulator can run.
 
     - ``name``: the name by which the model is selected.
@@ -413,7 +413,7 @@ class Layer(Generic[W]):
             observed.extend(transition.observed)
         return Transition(world, tuple(observed))
 
-    def with_rules(self, *rules: Row[W]) -> Layer[W]:
+    def with_rules(self, *rules: Row[W]) -> Model[W]:
         """Return the model with additional rules, such as a custom fault.
 
         Raises ``ValueError`` if a name is already in use.
@@ -421,5 +421,5 @@ class Layer(Generic[W]):
         return evolve(self, rules=(*self.rules, *rules))
 
 
-Model = Layer
-"""The public name of ``Layer``."""
+Layer = Model
+"""The former name of ``Model``."""

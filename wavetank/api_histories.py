@@ -20,7 +20,7 @@ from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.support.errors import BadInput
 from wavetank.traces.replay import defect_of
 from wavetank.traces.trace import Trace
@@ -40,7 +40,7 @@ def history_of_trace(trace: Trace, where: str, *, watch_caches: bool = False) ->
 
 
 def history_of_run(
-    layer: Layer[Any], config: Any, actions: Iterable[Action], *, watch_caches: bool = False
+    layer: Model[Any], config: Any, actions: Iterable[Action], *, watch_caches: bool = False
 ) -> History:
     """Return the history of a run's writes, gets, and lists without a resourceVersion.
 

@@ -36,7 +36,7 @@ from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.scheduler import scheduler
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Layer, Model, Row, Rule
+from wavetank.model.world import Model, Row, Rule
 from wavetank.support.discovery import invariant_modules
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import UNRESTRICTED
@@ -99,7 +99,7 @@ def add_rule(model: str, rule: Row[Any]) -> None:
     exercise_rule(layer, row, place)
 
 
-def _budget_for(layer: Layer[Any], rule: Rule[Any], place: str) -> str:
+def _budget_for(layer: Model[Any], rule: Rule[Any], place: str) -> str:
     """Return the budget that a custom fault spends: an existing one by any spelling, or its own."""
     name = str(rule.fault)
     others = [row.fault for row in layer.rules if row.fault and row.action is not rule.action]

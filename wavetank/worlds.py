@@ -1,6 +1,6 @@
 """Registry of the models that the simulator can run.
 
-Each entry gives a model's ``Layer``, its view, its invariants, and whether it runs controllers. No
+Each entry gives a model's ``Model``, its view, its invariants, and whether it runs controllers. No
 other part of the simulator refers to a model by name. Users add models, and add rules and
 controllers to existing ones, through ``wavetank.own``.
 """
@@ -17,7 +17,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.custom_faults import custom_fault_rule
 from wavetank.model.faults import BUILT_IN_FAULTS, Strike
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer, Row, Rule
+from wavetank.model.world import Model, Row, Rule
 from wavetank.support.discovery import invariant_modules
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 class World:
     """A registry entry for one model.
 
-    - ``name``: the model's name, which is also that of its ``Layer``.
-    - ``make(controllers)``: builds the ``Layer`` with the user's controllers (none if the model
+    - ``name``: the model's name, which is also that of its ``Model``.
+    - ``make(controllers)``: builds the ``Model`` with the user's controllers (none if the model
       runs no controllers). Raises ``ValueError`` for one that it cannot accept.
     - ``invariants``: modules that declare its invariants.
     - ``scene``: how states are displayed, or a module that defines ``SCENE``.
@@ -47,7 +47,7 @@ class World:
     """
 
     name: str
-    make: Callable[[tuple[Controller, ...]], Layer[Any]]
+    make: Callable[[tuple[Controller, ...]], Model[Any]]
     invariants: tuple[str, ...] = ()
     scene: str | Scene = ""
     has_controllers: bool = False
@@ -66,13 +66,13 @@ def _import_object(reference: str) -> Any:
     return getattr(import_module(module), name)
 
 
-def _fixed_factory(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+def _fixed_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
     return lambda controllers: _import_object(reference)
 
 
 def _controller_factory(
     module: str, stock: str, make: str
-) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+) -> Callable[[tuple[Controller, ...]], Model[Any]]:
     """Return a factory that uses the layer ``stock``, or calls ``make`` for custom controllers."""
     return lambda controllers: (
         _import_object(f"{module}:{make}")(controllers)
@@ -81,7 +81,7 @@ def _controller_factory(
     )
 
 
-def _served_factory(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+def _served_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
     """Return a factory for a served model. The layer without custom controllers is cached."""
     default_layer = cache(lambda: _build_served_layer(reference, ()))
     return lambda controllers: (
@@ -89,12 +89,12 @@ def _served_factory(reference: str) -> Callable[[tuple[Controller, ...]], Layer[
     )
 
 
-def _build_served_layer(reference: str, controllers: tuple[Controller, ...]) -> Layer[Any]:
+def _build_served_layer(reference: str, controllers: tuple[Controller, ...]) -> Model[Any]:
     """Build a served model that validates writes against CEL rules, if CEL is installed."""
     from wavetank.model.apiserver.admission.config import Admission
     from wavetank.support.cel import cel_rules
 
-    layer: Layer[Any] = _import_object(reference)(
+    layer: Model[Any] = _import_object(reference)(
         controllers, admission=Admission(rules=cel_rules())
     )
     return layer
@@ -274,7 +274,7 @@ def swarm_of(name: str) -> Callable[[Any], Any] | None:
     return _import_object(place) if place else None
 
 
-def model_named(name: str) -> Layer[Any]:
+def model_named(name: str) -> Model[Any]:
     """Return the model of this name, including the rules and controllers that users have added.
 
     Raises ``BadInput`` if the model is unknown or an extension is incompatible with it.
@@ -305,7 +305,7 @@ def is_fault_rule(rule: Row[Any]) -> bool:
     return isinstance(rule, Rule) and isinstance(rule.step, Strike)
 
 
-def _adapted(rule: Row[Any], world: World, layer: Layer[Any]) -> Row[Any]:
+def _adapted(rule: Row[Any], world: World, layer: Model[Any]) -> Row[Any]:
     """Return a custom rule as a row of ``layer``. A fault can then take that model's actions."""
     if not isinstance(rule, Rule) or not is_fault_rule(rule):
         return rule
@@ -328,7 +328,7 @@ def _added_rules(name: str) -> tuple[_Registration, ...]:
     return (*own, *inherited)
 
 
-def custom_faults(layer: Layer[Any]) -> tuple[str, ...]:
+def custom_faults(layer: Model[Any]) -> tuple[str, ...]:
     """Return the names of a model's custom faults that have a limit of their own."""
     rules = (each.what for each in _added_rules(layer.name) if is_fault_rule(each.what))
     added = {rule.action: rule.fault for rule in rules if rule.fault not in BUILT_IN_FAULTS}

@@ -17,7 +17,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 
 MAX_ELECTION_ROUNDS = 12
 """Number of rounds that a replicated etcd gets to elect a leader before time passes."""
@@ -37,7 +37,7 @@ class FairTime:
     unready: frozenset[tuple[Any, str]] = frozenset()
     polls_in: int | None = None
 
-    def after(self, layer: Layer[Any], before: Any, action: Action, after: Any) -> FairTime:
+    def after(self, layer: Model[Any], before: Any, action: Action, after: Any) -> FairTime:
         """Return the value after one small step."""
         was, plane, row = plane_of(before), plane_of(after), layer.rule_of(action)
         held, unready, polls_in = self.held, self.unready, self.polls_in
@@ -61,7 +61,7 @@ class FairTime:
         value = evolve(self, held=held, unready=unready, polls_in=polls_in)
         return self if value == self else value
 
-    def fair_seconds(self, layer: Layer[Any], before: Any, after: Any) -> int:
+    def fair_seconds(self, layer: Model[Any], before: Any, after: Any) -> int:
         """Return how many of the seconds that pass in one small step are fair."""
         was = plane_of(before)
         seconds = plane_of(after).clock - was.clock
@@ -73,7 +73,7 @@ class FairTime:
     def _polls_in(self, plane: ControlPlane) -> int:
         return last_poll_in(plane) if self.polls_in is None else self.polls_in
 
-    def _is_idle(self, layer: Layer[Any], state: Any) -> bool:
+    def _is_idle(self, layer: Model[Any], state: Any) -> bool:
         """Try a fair round without time and without the repairs; return whether it only retries."""
         start = plane_of(state)
         withheld = self.held | {BecomeReady(key) for key, _ in self.unready}

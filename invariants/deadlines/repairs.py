@@ -10,7 +10,7 @@ from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
 from wavetank.model.cluster.work import Restart
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 
 _RAFT_REPAIRS = ("raft.restart", "raft.heal")
 
@@ -31,7 +31,7 @@ def repairs_of(plane: ControlPlane) -> list[Action]:
     ]
 
 
-def all_repairs(layer: Layer[Any], state: Any) -> Iterator[Action]:
+def all_repairs(layer: Model[Any], state: Any) -> Iterator[Action]:
     """Yield the repairs of a replicated etcd, if there is one, and then the control plane's."""
     plane = plane_of(state)
     if plane is not state:

@@ -19,7 +19,7 @@ from wavetank.invariants.evaluation import (
 )
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 
 _FAIR_TIME = "fair time"
 """The key of the :class:`FairTime` among the monitors. No function has such a name."""
@@ -38,7 +38,7 @@ class Stopwatch:
 
     def __init__(
         self,
-        layer: Layer[Any],
+        layer: Model[Any],
         invariants: tuple[Invariant, ...],
         view: Callable[[Invariant, Any], Any],
     ) -> None:

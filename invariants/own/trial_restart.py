@@ -19,7 +19,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import ProgramError
 from wavetank.model.same import Same
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.model.worlds.kube import kube_layer
 
 MAX_QUEUE_PASSES = 8
@@ -37,7 +37,7 @@ class TrialResult:
 
 
 @lru_cache(maxsize=16)
-def _single_controller_layer(controller: Same[Controller]) -> Layer[ControlPlane]:
+def _single_controller_layer(controller: Same[Controller]) -> Model[ControlPlane]:
     return kube_layer((controller.it,), ())
 
 

@@ -20,7 +20,7 @@ from wavetank.model.raft.group.transport import REPORT_SNAPSHOT, REPORT_UNREACHA
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.renaming import Symmetry
-from wavetank.model.world import Action, Component, Layer, Row, Schedule, Transition
+from wavetank.model.world import Action, Component, Model, Row, Schedule, Transition
 from wavetank.model.worlds.raft import calm_raft
 
 OF_THE_TRANSPORT = (REPORT_UNREACHABLE, REPORT_SNAPSHOT)
@@ -115,7 +115,7 @@ def etcd_shape(world: EtcdWorld) -> Hashable:
     return (form_of(world.group), world.clients)
 
 
-ETCD: Layer[EtcdWorld] = Layer(
+ETCD: Model[EtcdWorld] = Model(
     name="etcd",
     config=EtcdConfig,
     start=start_etcd,

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TypeVar
 
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 
 W = TypeVar("W")
 
 
-def fair_round(layer: Layer[W], world: W) -> W:
+def fair_round(layer: Model[W], world: W) -> W:
     """Return the state after one round of the model's fair schedule."""
     for action in layer.calm(world):
         if layer.why_not(world, action) is None:

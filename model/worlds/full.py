@@ -35,7 +35,7 @@ from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT
 from wavetank.model.sorts import MemberId, Moment, ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Component, Layer, Row, Rule, Schedule, Steps, Transition
+from wavetank.model.world import Action, Component, Model, Row, Rule, Schedule, Steps, Transition
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.full_form import form_of
 from wavetank.model.worlds.full_world import (
@@ -340,7 +340,7 @@ def full_layer(
     *,
     more: Iterable[Row[ControlPlane]] = (),
     begins: Moment = 0,
-) -> Layer[FullWorld]:
+) -> Model[FullWorld]:
     """Build the ``full`` model with the ``stock`` controllers and ``extra`` ones, such as a user's.
 
     ``more``: additional control plane rules. ``begins``: the initial clock time. Raises
@@ -356,7 +356,7 @@ def full_layer(
             world = fair_round(layer, world)
         return world
 
-    layer = Layer(
+    layer = Model(
         name="full",
         config=FullConfig,
         start=start,
@@ -379,4 +379,4 @@ def full_layer(
     return layer
 
 
-FULL: Layer[FullWorld] = full_layer()
+FULL: Model[FullWorld] = full_layer()

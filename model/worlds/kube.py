@@ -54,7 +54,7 @@ from wavetank.model.controllers.volumes import VOLUMES
 from wavetank.model.scheduler.memory import Memory
 from wavetank.model.scheduler.scheduler import NAMES, SCHEDULER, scheduler
 from wavetank.model.sorts import Moment
-from wavetank.model.world import Component, Layer
+from wavetank.model.world import Component, Model
 from wavetank.model.worlds.fair_round import fair_round
 
 STOCK: tuple[Controller, ...] = (
@@ -148,7 +148,7 @@ def kube_layer(
     *,
     begins: Moment = 0,
     on_nodes: OnNodes = NOTHING_ELSE,
-) -> Layer[ControlPlane]:
+) -> Model[ControlPlane]:
     """Build the ``kube`` model with the ``stock`` controllers and ``extra`` ones, such as a user's.
 
     ``begins``: the initial clock time. ``on_nodes``: the processes that run on each node besides
@@ -162,7 +162,7 @@ def kube_layer(
             plane = fair_round(layer, plane)
         return plane
 
-    layer = Layer(
+    layer = Model(
         name="kube",
         config=KubeConfig,
         start=start,
@@ -177,4 +177,4 @@ def kube_layer(
     return layer
 
 
-KUBE: Layer[ControlPlane] = kube_layer()
+KUBE: Model[ControlPlane] = kube_layer()

@@ -20,7 +20,7 @@ from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Component, Layer
+from wavetank.model.world import Action, Component, Model
 from wavetank.model.worlds.kube import STOCK, kube_layer
 
 
@@ -46,7 +46,7 @@ def _calm(plane: ControlPlane) -> tuple[Action, ...]:
 
 def network_layer(
     extra: Iterable[Controller] = (), stock: Iterable[Controller] = NETWORK_STOCK
-) -> Layer[ControlPlane]:
+) -> Model[ControlPlane]:
     """Build the ``network`` model with ``stock`` controllers and ``extra`` ones, such as a user's.
 
     Raises ``ValueError`` if two controllers have the same name.
@@ -62,4 +62,4 @@ def network_layer(
     )
 
 
-NETWORK: Layer[ControlPlane] = network_layer()
+NETWORK: Model[ControlPlane] = network_layer()

@@ -20,7 +20,7 @@ from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.same import once
-from wavetank.model.world import Action, Component, Layer
+from wavetank.model.world import Action, Component, Model
 from wavetank.model.worlds.kube import kube_layer
 from wavetank.model.worlds.served import SERVED_STOCK
 
@@ -35,7 +35,7 @@ def _calm_round(plane: ControlPlane) -> tuple[Action, ...]:
     return tuple(each for each in actions if each not in hanging) if hanging else actions
 
 
-def operations_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
+def operations_layer(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
     """Build the ``operations`` model with the stock controllers and ``extra`` ones.
 
     The initial state is the result of ``config.warm_up`` fair rounds, computed once for all trials.
@@ -60,4 +60,4 @@ def operations_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
     )
 
 
-OPERATIONS: Layer[ControlPlane] = operations_layer()
+OPERATIONS: Model[ControlPlane] = operations_layer()

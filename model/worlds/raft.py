@@ -23,7 +23,7 @@ from wavetank.model.raft.group.rules import (
 )
 from wavetank.model.raft.group.stories import STORIES
 from wavetank.model.raft.group.symmetry import of_members
-from wavetank.model.world import Action, Component, Layer
+from wavetank.model.world import Action, Component, Model
 
 WRITES_A_ROUND = 4
 """The number of writes that an asynchronous disk completes, one at a time, in a fair round."""
@@ -52,7 +52,7 @@ def calm_raft(group: RaftGroup) -> tuple[Action, ...]:
     )
 
 
-RAFT: Layer[RaftGroup] = Layer(
+RAFT: Model[RaftGroup] = Model(
     name="raft",
     config=RaftConfig,
     start=start_group,

@@ -28,7 +28,7 @@ from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.scheduler import SCHEDULER_IN_FULL
-from wavetank.model.world import Component, Layer
+from wavetank.model.world import Component, Model
 from wavetank.model.worlds.kube import STOCK, kube_layer
 
 BEGINS = 1_767_225_600
@@ -77,7 +77,7 @@ def served_layer(
     extra: Iterable[Controller] = (),
     stock: Iterable[Controller] = FOR_CLIENTS,
     admission: Admission = ON_BY_DEFAULT,
-) -> Layer[ControlPlane]:
+) -> Model[ControlPlane]:
     """Build the ``served`` model with ``stock`` controllers and ``extra`` ones, such as a user's.
 
     ``admission``: the admission control for client writes. Raises ``ValueError`` if two controllers

@@ -12,7 +12,7 @@ from wavetank.model.apiserver.http import ON_BY_DEFAULT
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.clients import OUTSIDE, client_rules
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.model.worlds.full import full_layer
 from wavetank.model.worlds.full_world import FullConfig, FullWorld
 from wavetank.model.worlds.served import BEGINS, FOR_CLIENTS, with_admission
@@ -22,7 +22,7 @@ def served_full_layer(
     extra: Iterable[Controller] = (),
     stock: Iterable[Controller] = FOR_CLIENTS,
     admission: Admission = ON_BY_DEFAULT,
-) -> Layer[FullWorld]:
+) -> Model[FullWorld]:
     """Build the ``served-full`` model with the ``stock`` controllers and ``extra`` ones.
 
     ``admission``: the admission control for client writes. Raises ``ValueError`` if two controllers

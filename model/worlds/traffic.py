@@ -22,7 +22,7 @@ from wavetank.model.same import once
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
-from wavetank.model.world import Action, Component, Layer
+from wavetank.model.world import Action, Component, Model
 from wavetank.model.worlds.kube import kube_layer
 from wavetank.model.worlds.served import SERVED_STOCK
 
@@ -61,7 +61,7 @@ def _calm(plane: ControlPlane) -> tuple[Action, ...]:
     return (PassTime(10), *work, *requests, *late, *requests)
 
 
-def traffic_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
+def traffic_layer(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
     """Build the ``traffic`` model with the controllers of a served cluster and ``extra`` ones.
 
     The initial state is the result of ``config.warm_up`` fair rounds, computed once for all trials.
@@ -81,4 +81,4 @@ def traffic_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
     )
 
 
-TRAFFIC: Layer[ControlPlane] = traffic_layer()
+TRAFFIC: Model[ControlPlane] = traffic_layer()

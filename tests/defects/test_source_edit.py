@@ -5,7 +5,7 @@ import pytest
 from wavetank.defects import Defect, SourceEdit
 from wavetank.defects.bank import put_back
 from wavetank.model.cluster.users import Cordon, called
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 
 USERS = "wavetank.model.cluster.users"
 
@@ -30,9 +30,9 @@ def test_two_edits_of_one_method_both_apply():
 
 @pytest.mark.parametrize(
     ("function", "old", "message"),
-    [("Layer.step", "no such text", "0 times"), ("Layer.missing", "x", "has no function")],
+    [("Model.step", "no such text", "0 times"), ("Model.missing", "x", "has no function")],
 )
 def test_an_outdated_edit_is_reported(function, old, message):
-    defect = defect_with(SourceEdit(Layer.__module__, function, old, ""))
+    defect = defect_with(SourceEdit(Model.__module__, function, old, ""))
     with pytest.raises(LookupError, match=message), put_back(defect):
         pass

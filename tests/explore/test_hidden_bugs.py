@@ -17,7 +17,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.renaming import Symmetry
-from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.model.world import Action, Component, Model, Rule, Transition
 from wavetank.report.search_summary import format_search_result
 from wavetank.support.errors import BadInput
 
@@ -50,7 +50,7 @@ def counting(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: Any) -> S
 
     start = Counters(FrozenMap({1: 0, 2: 0, 3: 0}))
     rules, whole = (Rule(Count, count, lambda _: ((1, 2, 3),)),), (Component("all", lambda w: w),)
-    layer = Layer("counters", object, lambda _: start, rules, whole, lambda _: (), **shortcuts)
+    layer = Model("counters", object, lambda _: start, rules, whole, lambda _: (), **shortcuts)
     return SearchProblem(layer, None, (invariant(all_is_right, of="all"),))
 
 

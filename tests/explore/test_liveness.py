@@ -13,7 +13,7 @@ from wavetank.explore.explore import explore
 from wavetank.explore.space import SearchProblem
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.model.world import Action, Component, Layer, Rule, Schedule, Transition
+from wavetank.model.world import Action, Component, Model, Rule, Schedule, Transition
 
 
 @frozen
@@ -103,7 +103,7 @@ def found_in(doors: str, calm: tuple[Action, ...], *invariants: Invariant) -> An
         Round, lambda *_: (Go(by) for by in "yx"), why_not=lambda room, _: go.why_not(room, Go("y"))
     )
     parts = (Component("rooms", lambda room: room),)
-    layer = Layer("rooms", object, lambda _: "A", (go, fall, both), parts, lambda _: calm)
+    layer = Model("rooms", object, lambda _: "A", (go, fall, both), parts, lambda _: calm)
     return explore(SearchProblem(layer, None, invariants), liveness=True).trace
 
 

@@ -16,7 +16,7 @@ from wavetank.explore.explore import explore
 from wavetank.explore.fingerprints import Fingerprinter
 from wavetank.explore.search import SearchLimits, SearchOptions, SearchResult, coordinator
 from wavetank.explore.space import SearchProblem
-from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.model.world import Action, Component, Model, Rule, Transition
 from wavetank.support.errors import BadInput
 
 Dials = tuple[int, ...]
@@ -40,7 +40,7 @@ def turn(dials: Dials, action: Turn) -> Transition[Dials]:
 
 TURN = Rule(Turn, turn, lambda dials: (range(3), (-1, 1)))
 PARTS = (Component("lock", lambda dials: dials),)
-LOCK = Layer("lock", Config, lambda _: (0, 0, 0), (TURN,), PARTS, lambda _: (), parts=("*",))
+LOCK = Model("lock", Config, lambda _: (0, 0, 0), (TURN,), PARTS, lambda _: (), parts=("*",))
 QUESTION = SearchProblem(LOCK, Config(), ())
 ALL = (9**3, 6 * 9**3)
 

@@ -35,7 +35,7 @@ class Switch(Action):
 
 rule = Rule(Switch, lambda lamp, _: Transition(Lamp(not lamp.on)), why_not=lambda lamp, _: WHY_NOT)
 parts = (Component("lamp", lambda lamp: lamp),)
-add_world(Layer("lamp", Lamp, lambda lamp: lamp, (rule,), parts, lambda lamp: ()))
+add_world(Model("lamp", Lamp, lambda lamp: lamp, (rule,), parts, lambda lamp: ()))
 """
 LAMP_IS_OFF = """
 @always("lamp")

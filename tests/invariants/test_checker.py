@@ -4,7 +4,7 @@ from attrs import evolve, frozen
 
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.model.world import Action, Component, Layer, Observation, Rule, Transition
+from wavetank.model.world import Action, Component, Model, Observation, Rule, Transition
 
 
 @frozen
@@ -34,7 +34,7 @@ def pour(tank: Tank, action: Pour) -> Transition[Tank]:
     return Transition(Tank((*tank.water, tank.water[-1] + action.litres)), (Splash(action.litres),))
 
 
-LAYER = Layer(
+LAYER = Model(
     name="tank",
     config=Tank,
     start=lambda config: Tank(),
@@ -48,7 +48,7 @@ def invariant(kind: Kind, check, **more) -> Invariant:
     return Invariant("toy", "tank", kind, "this test", check, "Doc.", **more)
 
 
-def after(invariant: Invariant, *litres: int, layer: Layer[Tank] = LAYER):
+def after(invariant: Invariant, *litres: int, layer: Model[Tank] = LAYER):
     """The findings of the last of these steps, and the readings then."""
     checker = Checker.of(layer, [invariant])
     world = layer.start(None)

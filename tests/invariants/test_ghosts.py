@@ -7,7 +7,7 @@ from wavetank.invariants import Ghost, ghost
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Component, Layer, Observation, Rule, Transition
+from wavetank.model.world import Action, Component, Model, Observation, Rule, Transition
 
 
 @frozen
@@ -45,7 +45,7 @@ def pour(tank: Tank, action: Pour) -> Transition[Tank]:
     return Transition(evolve(tank, level=tank.level + action.litres), seen)
 
 
-LAYER = Layer(
+LAYER = Model(
     name="tank",
     config=Tank,
     start=lambda config: config,

@@ -7,7 +7,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.ghosts import Ghost, ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.topics import Only
-from wavetank.model.world import Action, Component, Layer, Observation, Transition
+from wavetank.model.world import Action, Component, Model, Observation, Transition
 
 
 @frozen
@@ -30,7 +30,7 @@ class Ticked(Observation):
     pass
 
 
-LAYER = Layer("toy", int, int, (), (Component("toy", lambda state: state),), lambda state: ())
+LAYER = Model("toy", int, int, (), (Component("toy", lambda state: state),), lambda state: ())
 
 
 @pytest.mark.parametrize("cls", [Wrote, WroteWithoutSlots])

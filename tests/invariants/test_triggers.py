@@ -13,7 +13,7 @@ from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Send
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.model.world import Action, Component, Model, Rule, Transition
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
 
@@ -23,7 +23,7 @@ class Happen(Action):
     what: str
 
 
-LOG = Layer(
+LOG = Model(
     name="log",
     config=tuple,
     start=lambda config: config,

@@ -7,7 +7,7 @@ from attrs import evolve, frozen
 
 from wavetank.model.faults import Faults, fault_rule
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Component, Layer, NotEnabled, Observation, Rule, Transition
+from wavetank.model.world import Action, Component, Model, NotEnabled, Observation, Rule, Transition
 
 
 @frozen
@@ -52,7 +52,7 @@ ADD = Rule(Add, add, lambda world: ((1, 2),), above_limit)
 RESET = fault_rule(
     "reset", Reset, lambda world, _: Transition(evolve(world, value=0)), lambda _: ()
 )
-COUNTER = Layer(
+COUNTER = Model(
     name="counter",
     config=Config,
     start=Counter,

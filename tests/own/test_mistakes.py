@@ -154,7 +154,7 @@ def test_a_rule_that_is_never_possible_is_said_to_have_done_nothing(
     assert "never enabled" not in done.stdout, done.stdout
 
 
-SHOP = """from wavetank.own import Action, Component, Layer, Rule, Transition, add_world, frozen
+SHOP = """from wavetank.own import Action, Component, Model, Rule, Transition, add_world, frozen
 @frozen
 class Config:
     tills: int = 2
@@ -168,7 +168,7 @@ what = dict(
     components=(Component('shop', lambda shop: shop),), calm=lambda shop: (),
 )
 {change}
-add_world(Layer(**what), **more)
+add_world(Model(**what), **more)
 """
 
 SHOPS = {

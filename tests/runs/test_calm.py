@@ -9,7 +9,7 @@ from attrs import evolve, frozen
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.canonical import OutlinedForm
-from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.model.world import Action, Component, Model, Rule, Transition
 from wavetank.runs.calm import CalmResult, run_calm_phase
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
@@ -27,7 +27,7 @@ class Wheel:
     turns: int = 0
 
 
-WHEEL: Layer[Wheel] = Layer(
+WHEEL: Model[Wheel] = Model(
     name="wheel",
     config=Wheel,
     start=lambda config: config,

@@ -10,7 +10,7 @@ from tests.clock import compute_forever, sleep_forever
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.program import begin
-from wavetank.model.world import Action, Component, Layer, Observation, Rule, Schedule, Steps
+from wavetank.model.world import Action, Component, Model, Observation, Rule, Schedule, Steps
 from wavetank.model.world import Transition as Moved
 from wavetank.runs.run import Run, forget_initial_states, state_digests
 from wavetank.runs.shrink import shrink
@@ -105,7 +105,7 @@ def search(counter: Counter, action: Search) -> Moved[Counter]:
     return compute_forever()
 
 
-LAYER: Layer[Counter] = Layer(
+LAYER: Model[Counter] = Model(
     name="counter",
     config=Settings,
     start=lambda config: Counter(),

@@ -39,7 +39,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.kubectl import kind_and_key
 from wavetank.model.cluster.users import RollOut
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS, hang_watchdog
@@ -134,7 +134,7 @@ class _OperationRunner:
     builtin_only: bool = False
     jobs: int = 1
     all_traces: bool = True
-    layer: Layer[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
+    layer: Model[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
     outcomes: dict[tuple[OperationKind, str, str], OperationFailure] = field(factory=dict)
     tried: list[RoutineOperation] = field(factory=list)
     possible: int = 0
@@ -304,7 +304,7 @@ def _without_budgets_of(
     )
 
 
-def build_operations_checker(layer: Layer[Any], builtin_only: bool = False) -> Checker[Any]:
+def build_operations_checker(layer: Model[Any], builtin_only: bool = False) -> Checker[Any]:
     """Return a checker for the invariants that apply to every routine operation."""
     invariants = [inv for inv in invariants_for(layer) if not is_checked_in_isolation(inv)]
     if builtin_only:

@@ -19,7 +19,7 @@ from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 if TYPE_CHECKING:
     from wavetank.manifests import Manifests
-    from wavetank.model.world import Layer
+    from wavetank.model.world import Model
     from wavetank.traces.saving import SaveResult
     from wavetank.variants.restrictions import Restrictions
 
@@ -293,7 +293,7 @@ def trace_folder_of(options: argparse.Namespace, usual: Path = DEFAULT_TRACE_DIR
     return folder
 
 
-def warn_of_unused_extensions(options: argparse.Namespace, layer: Layer[Any]) -> None:
+def warn_of_unused_extensions(options: argparse.Namespace, layer: Model[Any]) -> None:
     """Warn of each ``--with`` file of which nothing applies to the model."""
     from wavetank.defects.bank import defect_named, is_user_defect
     from wavetank.extensions import why_unused

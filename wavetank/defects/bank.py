@@ -21,7 +21,7 @@ from typing import Any
 import wavetank.defects as room
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.source_edit import apply_edits, edited_code
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.runs.run import forget_initial_states
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
@@ -102,7 +102,7 @@ def defect_named(name: str) -> Defect:
     return found
 
 
-def is_applicable_to(defect: Defect, layer: Layer[Any]) -> bool:
+def is_applicable_to(defect: Defect, layer: Model[Any]) -> bool:
     """Return whether a model includes the component that the defect is in."""
     return defect.layer in {layer.name, *(component.name for component in layer.components)}
 

@@ -19,7 +19,7 @@ from itertools import accumulate
 from typing import Any, Generic, TypeVar
 
 from wavetank.model.domains import OpenDomain
-from wavetank.model.world import Action, Layer, Row
+from wavetank.model.world import Action, Model, Row
 
 W = TypeVar("W")
 
@@ -46,7 +46,7 @@ class ActionSampler(Generic[W]):
     state.
     """
 
-    def __init__(self, layer: Layer[W], weights: Mapping[str, int] | None = None) -> None:
+    def __init__(self, layer: Model[W], weights: Mapping[str, int] | None = None) -> None:
         if weights is None:
             weights = {row.name: row.weight for row in layer.rules}
         self._rows = [row for row in layer.rules if weights.get(row.name)]

@@ -19,7 +19,7 @@ from wavetank.drivers.decode import STEP_BYTES, ActionTable, split_into_steps
 from wavetank.drivers.scripted_machine import violation_of
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, InvariantViolation
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 
@@ -36,7 +36,7 @@ def run_bytes(run: Run[Any], menu: ActionTable[Any], data: bytes) -> Run[Any]:
 
 
 def binary_test(
-    layer: Layer[Any],
+    layer: Model[Any],
     config: Any,
     invariants: Sequence[Invariant],
     *,

@@ -14,7 +14,7 @@ from typing import Any, TypeAlias
 
 from wavetank.invariants.renamed import present_name, released_name
 from wavetank.model.digest import digest
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.support.errors import BadInput
 from wavetank.traces.codec import from_json_data, to_json_data
 from wavetank.traces.trace_file import replace_file
@@ -31,24 +31,24 @@ SEQUENCES_PER_TARGET = 2
 """The number of sequences kept for each target: the shortest and the latest."""
 
 
-def corpus_key(layer: Layer[Any], config: Any) -> str:
+def corpus_key(layer: Model[Any], config: Any) -> str:
     """Return the corpus key of a configuration, which is also the stem of its file name."""
     return f"{layer.name}-{digest(config)}"
 
 
-def encode_actions(layer: Layer[Any], actions: Sequence[Action]) -> EncodedActions:
+def encode_actions(layer: Model[Any], actions: Sequence[Action]) -> EncodedActions:
     """Return the actions as JSON data."""
     return [{"do": layer.name_of(action), **to_json_data(action)} for action in actions]
 
 
-def sequences_for(corpus: Corpus, layer: Layer[Any], config: Any) -> Iterator[list[Action]]:
+def sequences_for(corpus: Corpus, layer: Model[Any], config: Any) -> Iterator[list[Action]]:
     """Yield the sequences of a configuration, the most recently reached target first."""
     shelf = corpus.get(corpus_key(layer, config), {}) if corpus else {}
     for way in [way for ways in reversed(shelf.values()) for way in ways]:
         yield decode_actions(layer, way)
 
 
-def decode_actions(layer: Layer[Any], way: EncodedActions) -> list[Action]:
+def decode_actions(layer: Model[Any], way: EncodedActions) -> list[Action]:
     """Decode a sequence, skipping unknown actions, such as those of an extension that is not
     loaded.
     """

@@ -14,7 +14,7 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.model.world import Action, Layer, Row
+from wavetank.model.world import Action, Model, Row
 
 W = TypeVar("W")
 
@@ -31,7 +31,7 @@ class ActionTable(Generic[W]):
     places: tuple[Row[W], ...]
 
     @classmethod
-    def of(cls, layer: Layer[W], weights: Mapping[str, int] | None = None) -> ActionTable[W]:
+    def of(cls, layer: Model[W], weights: Mapping[str, int] | None = None) -> ActionTable[W]:
         """Build the table for a model, using the rules' weights or ``weights`` (kind -> weight)."""
         shares = [
             (rule, rule.weight if weights is None else weights.get(rule.name, 0))

@@ -40,7 +40,7 @@ from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.same import once
-from wavetank.model.world import Action, Layer, Row
+from wavetank.model.world import Action, Model, Row
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 
@@ -65,7 +65,7 @@ def _shrink_cached(run: Run[Any]) -> Run[Any]:
 
 
 @once
-def _initial_run(layer: Layer[Any], config: Any, checker: Checker[Any]) -> Run[Any]:
+def _initial_run(layer: Model[Any], config: Any, checker: Checker[Any]) -> Run[Any]:
     """Return the initial run that all test cases share."""
     return Run(layer, config, checker)
 
@@ -79,7 +79,7 @@ def _step_cache_for(_test: object, _start: Run[Any]) -> StepCache:
 class LayerMachine(ScriptedMachine[Any]):
     """Base class of the state machines; :func:`machine_for` adds a model and its rules."""
 
-    layer: Layer[Any]
+    layer: Model[Any]
     layer_config: Any
     checker: Checker[Any]
     corpus: Path | None
@@ -257,7 +257,7 @@ def _build_hypothesis_rule(number: int, layer_rule: Row[Any]) -> Any:
 
 
 def machine_for(
-    layer: Layer[Any],
+    layer: Model[Any],
     config: Any,
     invariants: Sequence[Invariant],
     *,

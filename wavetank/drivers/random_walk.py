@@ -17,7 +17,7 @@ from wavetank.compat.imports import warn_deprecated
 from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.drivers.pool import RunPool
 from wavetank.invariants.checker import Checker
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -47,7 +47,7 @@ MAX_REJECTIONS_PER_STEP = 40
 """Expected rejected samples allowed per step of an episode's length, before the episode ends."""
 
 
-def draw_swarm_weights(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
+def draw_swarm_weights(layer: Model[W], random: Random, start: W) -> dict[str, int]:
     """Return weights for one episode: most normal kinds stay enabled, and about half of the faults.
 
     Kinds that are not allowed in a run from ``start`` are disabled.
@@ -108,7 +108,7 @@ def run_episode(
 
 
 def generate_episodes(
-    layer: Layer[W],
+    layer: Model[W],
     config: Any,
     checker: Checker[W],
     random: Random | int = 0,

@@ -20,7 +20,7 @@ from wavetank.drivers.random_walk import generate_episodes
 from wavetank.drivers.request_failures import RequestFailureInjector
 from wavetank.invariants.checker import Checker
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -68,7 +68,7 @@ in a row, which the plain walk provides.
 """
 
 
-def strategy_mix_of(layer: Layer[Any]) -> StrategyMix:
+def strategy_mix_of(layer: Model[Any]) -> StrategyMix:
     """Return the work division for a model. A user-defined model gets only the plain walk."""
     names = {component.name for component in layer.components}
     return next((pace for name, pace in STRATEGY_MIXES.items() if name in names), StrategyMix())

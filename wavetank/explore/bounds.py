@@ -18,7 +18,7 @@ from attrs import evolve
 from wavetank.explore.space import ActionFilter, SearchProblem, StateBound
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Layer, Rule
+from wavetank.model.world import Model, Rule
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.traces.bounds import check_config
 from wavetank.traces.codec import from_json_data, to_json_data
@@ -55,7 +55,7 @@ the next.
 
 
 def build_search_problem(
-    layer: Layer[Any],
+    layer: Model[Any],
     words: Sequence[str],
     invariants: Iterable[Invariant],
     *,
@@ -131,7 +131,7 @@ def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str,
     return counts, others
 
 
-def action_labels(layer: Layer[Any]) -> dict[str, str]:
+def action_labels(layer: Model[Any]) -> dict[str, str]:
     """Return the name that users see for each action type, by its name in traces.
 
     It is the name of the user operation, or of the fault if that has no other action.
@@ -146,7 +146,7 @@ def action_labels(layer: Layer[Any]) -> dict[str, str]:
     }
 
 
-def _actions_of_fault(layer: Layer[Any], name: str) -> list[str]:
+def _actions_of_fault(layer: Model[Any], name: str) -> list[str]:
     """Return the action types of the fault with this label; none if it names an action type."""
     rules = [row for row in layer.rules if isinstance(row, Rule)]
     if any(row.name == name for row in rules):
@@ -154,7 +154,7 @@ def _actions_of_fault(layer: Layer[Any], name: str) -> list[str]:
     return [row.name for row in rules if row.fault and fault_label(row.fault) == name]
 
 
-def _parse_action_filter(layer: Layer[Any], option: str, text: str) -> ActionFilter:
+def _parse_action_filter(layer: Model[Any], option: str, text: str) -> ActionFilter:
     name, *words = text.split() or [""]
     kinds: dict[str, Any] = {row.name: row.action for row in layer.rules if isinstance(row, Rule)}
     labelled = {label: action for action, label in action_labels(layer).items()}
@@ -184,7 +184,7 @@ def _parse_action_filter(layer: Layer[Any], option: str, text: str) -> ActionFil
     )
 
 
-def _check_filter_values(layer: Layer[Any], config: Any, action_filter: ActionFilter) -> None:
+def _check_filter_values(layer: Model[Any], config: Any, action_filter: ActionFilter) -> None:
     row: Any = next(row for row in layer.rules if row.name == action_filter.name)
     domains = zip(attrs.fields_dict(row.action), row.domains(layer.start(config)), strict=True)
     for field, domain in domains:
@@ -196,7 +196,7 @@ def _check_filter_values(layer: Layer[Any], config: Any, action_filter: ActionFi
             )
 
 
-def small_config(layer: Layer[Any], **sizes: int) -> Any:
+def small_config(layer: Model[Any], **sizes: int) -> Any:
     """Return the model's minimal configuration, or the default one for a user-defined model."""
     if layer.name == "raft":
         return _small_raft()
@@ -240,7 +240,7 @@ def _small_raft() -> Any:
     return evolve(REPLICATION_ONLY, terms=1, proposals=1, link_capacity=2, faults=FrozenMap())
 
 
-def apply_bounds(layer: Layer[Any], words: Iterable[str], config: Any = None) -> Any:
+def apply_bounds(layer: Model[Any], words: Iterable[str], config: Any = None) -> Any:
     """Apply ``name=value`` bounds to ``config``, or to the model's minimal configuration.
 
     A name refers to a configuration field, a nested field (``raft.terms``, or ``terms`` if that is
@@ -290,7 +290,7 @@ def apply_bounds(layer: Layer[Any], words: Iterable[str], config: Any = None) ->
     return config
 
 
-def default_settings(layer: Layer[Any]) -> dict[str, str]:
+def default_settings(layer: Model[Any]) -> dict[str, str]:
     """Return what ``NAME=VALUE`` can set in a model apart from faults, with the default values."""
     sizes = {}
     config = layer.config()
@@ -311,14 +311,14 @@ def _scalar_settings(config: Any, prefix: str = "") -> Iterator[tuple[str, str]]
             yield f"{prefix}{name}", str(to_json_data(value))
 
 
-def _setting_names(layer: Layer[Any], config: Any) -> list[str]:
+def _setting_names(layer: Model[Any], config: Any) -> list[str]:
     """Return the unqualified names of all settings and faults, for suggestions."""
     faults = (fault_label(row.fault) for row in layer.rules if row.fault)
     fields = (name.rpartition(".")[2] for name, _ in _scalar_settings(config))
     return [*faults, *fields, *(CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ())]
 
 
-def apply_settings(layer: Layer[Any], words: Iterable[str], config: Any) -> Any:
+def apply_settings(layer: Model[Any], words: Iterable[str], config: Any) -> Any:
     """Apply ``name=value`` settings to a full-size configuration, as a hunt does.
 
     The names are those of :func:`apply_bounds`. ``nodes``, ``replicas`` and ``pods`` resize the
@@ -357,7 +357,7 @@ def _set_at_path(data: Any, path: tuple[str, ...], value: Any) -> None:
     data[path[-1]] = value
 
 
-def _has_effect(layer: Layer[Any], config: Any, path: tuple[str, ...]) -> bool:
+def _has_effect(layer: Model[Any], config: Any, path: tuple[str, ...]) -> bool:
     """Return False for a fault limit of a nested configuration that enables no rule."""
     if len(path) < 3 or path[-2] != "faults":
         return True
@@ -377,7 +377,7 @@ def _parse_value(text: str) -> Any:
 
 
 def _bound_paths(
-    layer: Layer[Any], config: Any, path: tuple[str, ...] = ()
+    layer: Model[Any], config: Any, path: tuple[str, ...] = ()
 ) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yield the name of each available bound and its path in the serialized configuration.
 

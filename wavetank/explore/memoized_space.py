@@ -1,6 +1,6 @@
 """Generic state space that memoizes each transition on the parts of the state that it reads.
 
-``Layer.parts`` defines how a state is split into parts; the remainder is its *frame*. Monitors and
+``Model.parts`` defines how a state is split into parts; the remainder is its *frame*. Monitors and
 ghost variables are two more parts. A search state is encoded as one integer, with a bit field for
 the id of each part's value, so a transition is an integer delta. A step and its invariants are
 first evaluated with a placeholder for every part. Each part that they access is then filled in, and

@@ -15,7 +15,7 @@ from attrs import evolve
 
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer, Rule
+from wavetank.model.world import Action, Model, Rule
 
 SAFETY_KINDS = (Kind.ALWAYS, Kind.TRANSITION, Kind.HISTORY)
 """Invariant kinds that are checked during the search. ``liveness`` checks ``eventually`` ones."""
@@ -79,7 +79,7 @@ class SearchProblem:
     - ``after``: actions to run before the search starts.
     """
 
-    layer: Layer[Any]
+    layer: Model[Any]
     config: Any
     invariants: tuple[Invariant, ...]
     without: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""Splits a search state into the parts that ``Layer.parts`` declares, and reassembles it.
+"""Splits a search state into the parts that ``Model.parts`` declares, and reassembles it.
 
 A part is identified by its *path*: the fields, keys and indexes that lead to it. The *frame* is the
 state with a hole in place of each part, and has the empty path. None, True, False and enum members
@@ -20,7 +20,7 @@ from wavetank.explore.symmetry import Renamings
 from wavetank.model.annotated import Fields, Hint, Items, Pairs, Places, structure
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.support.errors import BadInput, did_you_mean
 
 Path = tuple[Hashable, ...]
@@ -58,7 +58,7 @@ def _child_keys(value: Any) -> Iterable[Any]:
 class StateSplitter:
     """Splits and reassembles the search states of one model."""
 
-    def __init__(self, layer: Layer[Any]) -> None:
+    def __init__(self, layer: Model[Any]) -> None:
         self.layer = layer
         self.cuts: SplitTree = {"world": {}, "monitors": {}, "ghosts": {}}
         for name in layer.parts:

@@ -37,7 +37,7 @@ from wavetank.invariants.invariant import LEVELS, Invariant, Kind, Level, declar
 from wavetank.invariants.renamed import present_name
 from wavetank.model.program import NoProgram
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.support.bundled_files import resolve_bundled
@@ -140,7 +140,7 @@ def load_extensions(names: Iterable[str] = ()) -> None:
             _loaded.append(evolve(extension, components=components, models=models))
 
 
-def why_unused(name: str, layer: Layer[Any]) -> str:
+def why_unused(name: str, layer: Model[Any]) -> str:
     """Return why a loaded extension adds no invariant, rule or controller to a model, or ""."""
     identity = _identity_of(Extension.of(name))
     extension = next(each for each in _loaded if _identity_of(each) == identity)
@@ -295,7 +295,7 @@ def _import_file(path: Path) -> None:
     _module_names[path.resolve()] = name
 
 
-def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
+def invariants_for(layer: Model[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
     """Return the built-in and user-defined invariants that apply to a model.
 
     An invariant that real systems violate because of an anomaly is included without its excuse if
@@ -313,7 +313,7 @@ def invariants_for(layer: Layer[Any], anomaly: str | None = "") -> tuple[Invaria
     return tuple(sorted(forms, key=lambda inv: inv.anomaly not in ("", anomaly)))
 
 
-def level_named(layer: Layer[Any], name: str | None) -> Level | None:
+def level_named(layer: Model[Any], name: str | None) -> Level | None:
     """Return the level that ``name`` selects, or None if it is the name of an invariant.
 
     Raises ``BadInput`` if the model has no invariant of that level.
@@ -327,7 +327,7 @@ def level_named(layer: Layer[Any], name: str | None) -> Level | None:
     return level
 
 
-def invariant_named(layer: Layer[Any], name: str, defect: str | None = None) -> Invariant:
+def invariant_named(layer: Model[Any], name: str, defect: str | None = None) -> Invariant:
     """Return the invariant of this name. Raises ``BadInput`` with the closest names.
 
     Its anomaly is not excused, unless ``defect`` ("" for none) names a hunt that excuses it.
@@ -336,7 +336,7 @@ def invariant_named(layer: Layer[Any], name: str, defect: str | None = None) -> 
     return declared.in_hunt_for(declared.anomaly if defect is None else defect) or declared
 
 
-def _declaration_named(layer: Layer[Any], name: str) -> Invariant:
+def _declaration_named(layer: Model[Any], name: str) -> Invariant:
     if name in refinement_names(layer):
         return refinement_invariant(name)
     known = {inv.name: inv for inv in (*invariants_for(layer, None), *IMPLICIT_INVARIANTS)}

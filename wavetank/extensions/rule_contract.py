@@ -16,7 +16,7 @@ import attrs
 
 from wavetank.model.digest import digest
 from wavetank.model.domains import OpenDomain
-from wavetank.model.world import Action, Layer, Observation, Row, Rule, Transition
+from wavetank.model.world import Action, Model, Observation, Row, Rule, Transition
 
 MAX_ACTIONS_TRIED = 16
 """Maximum number of a new rule's actions that are tried in one state."""
@@ -33,7 +33,7 @@ class ContractViolation(Exception):
 
 
 def check_rule_contract(
-    layer: Layer[Any], row: Row[Any], tried: Callable[[str, Callable[[], Any]], Any]
+    layer: Model[Any], row: Row[Any], tried: Callable[[str, Callable[[], Any]], Any]
 ) -> None:
     """Raise :class:`ContractViolation` for the first contract violation by ``row``.
 
@@ -141,7 +141,7 @@ def _check_enabled_actions(
 
 
 def _check_step(
-    layer: Layer[Any],
+    layer: Model[Any],
     world: Any,
     action: Any,
     call_user_code: Callable[[str, Callable[[], Any]], Any],
@@ -170,7 +170,7 @@ def _check_step(
 
 
 def _checked_transitions(
-    layer: Layer[Any],
+    layer: Model[Any],
     world: Any,
     action: Any,
     call_user_code: Callable[[str, Callable[[], Any]], Any],

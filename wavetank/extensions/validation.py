@@ -29,7 +29,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.digest import digest
 from wavetank.model.faults import BUILT_IN_FAULTS, Faults, fault_label, snake_case
-from wavetank.model.world import Action, Component, Layer, Observation, Row, Rule, Schedule
+from wavetank.model.world import Action, Component, Model, Observation, Row, Rule, Schedule
 from wavetank.runs.step_failures import (
     StepHangs,
     describe_error,
@@ -106,7 +106,7 @@ def check_rule(name: str, rule: Any, place: str) -> None:
         )
 
 
-def exercise_rule(layer: Layer[Any], rule: Row[Any], place: str) -> None:
+def exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
     """Exercise the rule on the first few states; raise ``BadInput`` if it violates the contract.
 
     These are states of the default configuration. A cluster's fault may be meant for the user's
@@ -120,7 +120,7 @@ def exercise_rule(layer: Layer[Any], rule: Row[Any], place: str) -> None:
             raise
 
 
-def _exercise_rule(layer: Layer[Any], rule: Row[Any], place: str) -> None:
+def _exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
     what = f"the rule for {rule.action.__name__}"
     _check_fault(layer, rule, f"{place}: {what}")
     world = layer.start(layer.config())
@@ -140,7 +140,7 @@ def _exercise_rule(layer: Layer[Any], rule: Row[Any], place: str) -> None:
         raise BadInput(f"{place}: {what}: {error}") from None
 
 
-def _check_fault(layer: Layer[Any], rule: Row[Any], what: str) -> None:
+def _check_fault(layer: Model[Any], rule: Row[Any], what: str) -> None:
     """Reject an unknown fault name: its budget would always be exhausted."""
     faults = getattr(layer.start(layer.config()), "faults", None)
     if rule.fault is None or not isinstance(faults, Faults):
@@ -189,8 +189,8 @@ def check_controller(controller: Any, place: str) -> None:
 
 def check_layer(layer: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``layer`` is a model that the simulator can run."""
-    if not isinstance(layer, Layer):
-        raise BadInput(f"{place}: add_world: expected a Layer, found {layer!r}")
+    if not isinstance(layer, Model):
+        raise BadInput(f"{place}: add_world: expected a Model, found {layer!r}")
     if not isinstance(layer.name, str) or not re.fullmatch(r"[\w-]+", layer.name):
         raise BadInput(
             f"{place}: invalid model name {layer.name!r}: use only letters, digits, - and _"

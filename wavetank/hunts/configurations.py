@@ -11,7 +11,7 @@ from attrs import evolve
 from wavetank.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUNDS, apply_settings
 from wavetank.hunts.fault_filter import disable_faults, fault_names
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import UNRESTRICTED, Restrictions, fault_named
 
@@ -24,7 +24,7 @@ class ConfigConstraints:
     - ``disabled``: faults that never happen.
     """
 
-    layer: Layer[Any]
+    layer: Model[Any]
     settings: tuple[str, ...]
     restrictions: Restrictions
     disabled: tuple[str, ...]
@@ -32,7 +32,7 @@ class ConfigConstraints:
     @classmethod
     def of(
         cls,
-        layer: Layer[Any],
+        layer: Model[Any],
         config: Any,
         settings: Sequence[str],
         restrictions: Restrictions,
@@ -76,7 +76,7 @@ class ConfigConstraints:
 
 
 def load_manifests(
-    layer: Layer[Any], paths: Sequence[str]
+    layer: Model[Any], paths: Sequence[str]
 ) -> tuple[Any, tuple[str, ...], tuple[str, ...]]:
     """Return the manifests' configuration, and notes on what was generated and what was left out.
 

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any
 
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.runs.run import forget_initial_states
 from wavetank.support.errors import BadInput
 
@@ -37,7 +37,7 @@ class ReachedConditions:
         return cls(reached, inapplicable) if known else None
 
 
-def record_coverage(layer: Layer[Any]) -> AbstractContextManager[Probes]:
+def record_coverage(layer: Model[Any]) -> AbstractContextManager[Probes]:
     """Record the conditions of a model's components. Raises ``BadInput`` for a user's model."""
     from wavetank.conditions.recording import KUBERNETES_PACKAGES, record_conditions
 
@@ -55,7 +55,7 @@ def record_coverage(layer: Layer[Any]) -> AbstractContextManager[Probes]:
 
 
 def report_coverage(
-    layer: Layer[Any], conditions: ReachedConditions, only: Collection[str] = ()
+    layer: Model[Any], conditions: ReachedConditions, only: Collection[str] = ()
 ) -> ConditionReport:
     """Return the report, for ``only`` these components or paths if given. Raises ``BadInput``."""
     from wavetank.conditions.report import condition_report

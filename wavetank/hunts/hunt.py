@@ -36,7 +36,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.proofs.refinement import Tally, is_refinement, take_tally, tally_run
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
@@ -238,7 +238,7 @@ class HuntOptions:
 
 
 def hunt(
-    layer: Layer[Any],
+    layer: Model[Any],
     config: Any,
     invariants: Sequence[Invariant],
     *,
@@ -273,7 +273,7 @@ class _Hunt:
 
     def __init__(
         self,
-        layer: Layer[Any],
+        layer: Model[Any],
         ground: HuntOptions,
         budget: Budget,
         seed: int,

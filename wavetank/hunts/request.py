@@ -22,7 +22,7 @@ from wavetank.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.proofs.refinement import refinement_invariants
 from wavetank.runs.run import Run
 from wavetank.support.bundled_files import is_existing_path
@@ -69,7 +69,7 @@ class HuntRequest:
       :class:`HuntOptions`.
     """
 
-    layer: Layer[Any]
+    layer: Model[Any]
     config: Any
     budget: Budget
     seed: int = 0
@@ -336,7 +336,7 @@ class HuntRequest:
             )
 
 
-def _plan_scenarios(layer: Layer[Any], constraints: ConfigConstraints) -> ScenarioPlan | None:
+def _plan_scenarios(layer: Model[Any], constraints: ConfigConstraints) -> ScenarioPlan | None:
     """Return how to search scenarios, or None if the model has none."""
     if layer.name != MANIFESTS_WORLD:
         return None
@@ -349,7 +349,7 @@ def _plan_scenarios(layer: Layer[Any], constraints: ConfigConstraints) -> Scenar
     )
 
 
-def _user_controller_configs(layer: Layer[Any], config: Any) -> tuple[Any, ...]:
+def _user_controller_configs(layer: Model[Any], config: Any) -> tuple[Any, ...]:
     """Return small configurations for the user's controllers, if there are any."""
     if layer.name != MANIFESTS_WORLD or not custom_controllers():
         return ()
@@ -365,7 +365,7 @@ def _user_controller_configs(layer: Layer[Any], config: Any) -> tuple[Any, ...]:
     return build_user_controller_configs(config)
 
 
-def _variant_named(layer: Layer[Any], name: str, manifests: Sequence[str]) -> Any:
+def _variant_named(layer: Model[Any], name: str, manifests: Sequence[str]) -> Any:
     """Return the configuration of a variant. Raises ``BadInput``."""
     known = variants_of(layer.name)
     if manifests:

@@ -30,7 +30,7 @@ from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.users import Apply, DeleteObject, configured
 from wavetank.model.cluster.work import Receive, Reconcile, Send
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.runs.run import Run
 from wavetank.timelines.playback import Places, advance_to, disturb
 from wavetank.timelines.subject import Subject, Violated
@@ -84,7 +84,7 @@ MAX_TURNS = 8
 
 
 def generate_single_fault_runs(
-    layer: Layer[Any], config: KubeConfig, checker: Checker[Any], *, strike: bool = True
+    layer: Model[Any], config: KubeConfig, checker: Checker[Any], *, strike: bool = True
 ) -> Iterator[Run[Any]]:
     """Yield a run for each controller, scenario and disrupted request, ending in recovery.
 

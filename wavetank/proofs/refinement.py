@@ -16,7 +16,7 @@ from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.proofs import REFINED_COMPONENTS
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.support.errors import BadInput
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ class Tracked:
     failure: str = ""
 
 
-def refinement_names(layer: Layer[Any]) -> tuple[str, ...]:
+def refinement_names(layer: Model[Any]) -> tuple[str, ...]:
     """Return the names of the refinement invariants that apply to a model, importing nothing."""
     parts = {component.name for component in layer.components}
     return tuple(PREFIX + name for name, part in REFINED_COMPONENTS.items() if part in parts)
@@ -58,7 +58,7 @@ def is_refinement(invariant: Invariant) -> bool:
     return invariant.check.__module__ == __name__
 
 
-def refinement_invariants(layer: Layer[Any]) -> tuple[Invariant, ...]:
+def refinement_invariants(layer: Model[Any]) -> tuple[Invariant, ...]:
     """Return the invariants that check a model against the proofs. Raises ``BadInput`` if none."""
     names = refinement_names(layer)
     if not names:

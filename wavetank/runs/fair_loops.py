@@ -11,19 +11,19 @@ from typing import TypeVar
 
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import Finding
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.runs.calm import CalmResult, has_equal_ghosts, run_calm_phase
 
 W = TypeVar("W")
 
 
-def pending_actions(layer: Layer[W], world: W) -> tuple[Action, ...]:
+def pending_actions(layer: Model[W], world: W) -> tuple[Action, ...]:
     """Return the pending actions in a state. A schedule counts as taken only as a whole."""
     due = dict.fromkeys(layer.calm(world))
     return tuple(action for action in due if layer.why_not(world, action) is None)
 
 
-def is_fault(layer: Layer[W], action: Action) -> bool:
+def is_fault(layer: Model[W], action: Action) -> bool:
     """Return whether the action is a fault. A loop may contain any other action."""
     row = layer.rule_of(action)
     return row is not None and row.fault is not None
@@ -76,7 +76,7 @@ def _find_loop_violations(
     )
 
 
-def _is_enabled(layer: Layer[W], world: W, action: Action) -> bool:
+def _is_enabled(layer: Model[W], world: W, action: Action) -> bool:
     """Return whether the action is enabled, without passing it to a guard.
 
     A trace file can name members that do not exist.

@@ -27,7 +27,7 @@ from wavetank.model.cluster.containers import BecomeReady, FinishContainer, Stop
 from wavetank.model.cluster.leadership import elects
 from wavetank.model.cluster.work import CatchUp, Relist
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.runs.guards import GuardCache
 from wavetank.runs.outages import Outages
 
@@ -79,7 +79,7 @@ class FairSchedule:
     """
 
     def __init__(
-        self, layer: Layer[Any], current: Callable[[], Any], order: Order = USUAL_ORDER
+        self, layer: Model[Any], current: Callable[[], Any], order: Order = USUAL_ORDER
     ) -> None:
         self.order, self.outages = order, Outages(layer)
         self._layer, self._current = layer, current

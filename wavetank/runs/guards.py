@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Generic, TypeVar
 
-from wavetank.model.world import Action, Layer, Row
+from wavetank.model.world import Action, Model, Row
 
 W = TypeVar("W")
 
@@ -12,7 +12,7 @@ W = TypeVar("W")
 class GuardCache(Generic[W]):
     """The actions found disabled in the most recent state, by identity."""
 
-    def __init__(self, layer: Layer[W]) -> None:
+    def __init__(self, layer: Model[W]) -> None:
         self._rule_of = layer.rule_of
         self._world: W | None = None
         self._disabled: dict[int, Action] = {}

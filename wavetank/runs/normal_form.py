@@ -21,7 +21,7 @@ import attrs
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.runs.attempts import ShrinkAttempts
 from wavetank.runs.run import Run, describe_unknown_value, why_not_enabled
 from wavetank.runs.step_failures import InvariantRaised
@@ -43,7 +43,7 @@ def _fields(value: Any) -> dict[str, Any]:
     return attrs.asdict(value, recurse=False)
 
 
-def _sort_key(layer: Layer[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
+def _sort_key(layer: Model[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
     """Return the sort key for a list of actions: each action's rule index, then its fields."""
     places = {row.action: place for place, row in enumerate(layer.rules)}
     return [(places[type(action)], repr(action)) for action in actions]

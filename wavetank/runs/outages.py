@@ -16,7 +16,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.failures import SlowAnswer
 from wavetank.model.cluster.work import CatchUp, Relist
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 
 
 class Outages:
@@ -28,7 +28,7 @@ class Outages:
     - ``durations``: the seconds after which a fault heals by itself, by the name of its limit.
     """
 
-    def __init__(self, layer: Layer[Any]) -> None:
+    def __init__(self, layer: Model[Any]) -> None:
         self._layer = layer
         self.held: dict[Action, Action] = {}
         self.late: dict[Action, None] = {}

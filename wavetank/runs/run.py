@@ -18,7 +18,7 @@ from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
 from wavetank.model.evolve import evolve
 from wavetank.model.same import Same, once
-from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Rule, Transition
+from wavetank.model.world import Action, Model, NotEnabled, Observation, Row, Rule, Transition
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.fair_loops import check_loop_or_calm
 from wavetank.runs.step_failures import (
@@ -81,7 +81,7 @@ def _starts_after_warm_up(invariant: Invariant) -> bool:
 
 
 @lru_cache(INITIAL_STATES_KEPT)
-def _initial_state(layer: Same[Layer[W]], config: Same[Any]) -> W:
+def _initial_state(layer: Same[Model[W]], config: Same[Any]) -> W:
     return layer.it.start(config.it)
 
 
@@ -126,7 +126,7 @@ class Run(Generic[W]):
         "world",
     )
 
-    def __init__(self, layer: Layer[W], config: Any, checker: Checker[W]) -> None:
+    def __init__(self, layer: Model[W], config: Any, checker: Checker[W]) -> None:
         self.layer = layer
         self.config = config
         self.checker = checker
@@ -309,7 +309,7 @@ class Run(Generic[W]):
         return self.findings
 
 
-def why_not_enabled(layer: Layer[Any], world: Any, action: Action) -> str | None:
+def why_not_enabled(layer: Model[Any], world: Any, action: Action) -> str | None:
     """Return the reason why the action is not enabled, or None if it is.
 
     A trace file can name members and objects that never existed, and a shrunk run can name a node
@@ -323,7 +323,7 @@ def why_not_enabled(layer: Layer[Any], world: Any, action: Action) -> str | None
         return unknown
 
 
-def describe_unknown_value(layer: Layer[Any], world: Any, action: Action) -> str | None:
+def describe_unknown_value(layer: Model[Any], world: Any, action: Action) -> str | None:
     rule = layer.rule_of(action)
     names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
     for name, domain in zip(names, () if rule is None else rule.domains(world), strict=False):
@@ -334,7 +334,7 @@ def describe_unknown_value(layer: Layer[Any], world: Any, action: Action) -> str
     return None
 
 
-def state_after(layer: Layer[Any], world: Any, action: Action) -> Any:
+def state_after(layer: Model[Any], world: Any, action: Action) -> Any:
     """Return the state after the complete action, even if an invariant is violated partway.
 
     Traces store the digest of this state. A step that raises leaves the state unchanged, and so
@@ -349,7 +349,7 @@ def state_after(layer: Layer[Any], world: Any, action: Action) -> Any:
         return world
 
 
-def state_digests(layer: Layer[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
+def state_digests(layer: Model[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
     """Return the digest of the initial state, and of the state after each action."""
     world, digest = layer.start(config), digester()
     digests = [digest(world)]

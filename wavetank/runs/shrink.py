@@ -21,7 +21,7 @@ from typing import Any, Generic, TypeVar
 import attrs
 
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer, Schedule
+from wavetank.model.world import Action, Model, Schedule
 from wavetank.runs.attempts import ShrinkAttempts, ShrinkTimeout
 from wavetank.runs.normal_form import (
     canonicalize_names,
@@ -277,7 +277,7 @@ def _simpler_actions(attempts: ShrinkAttempts[W], position: int) -> list[Action]
     return [each for each in found if attempts.layer.why_not(world, each) is None]
 
 
-def _actions_of_earlier_kinds(layer: Layer[Any], world: Any, action: Action) -> list[Action]:
+def _actions_of_earlier_kinds(layer: Model[Any], world: Any, action: Action) -> list[Action]:
     """Return actions of earlier kinds whose fields this action has (``TimeOut`` for ``Tick``).
 
     One field name can have different meanings (an etcd ``server`` or an API server), so the value

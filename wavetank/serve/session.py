@@ -52,7 +52,7 @@ from wavetank.model.kubelet.kubelet import HEARTBEAT
 from wavetank.model.kubelet.probing import is_before_its_probes
 from wavetank.model.machines.machine import Machine
 from wavetank.model.sorts import NodeName, ProcessName
-from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Transition
+from wavetank.model.world import Action, Model, NotEnabled, Observation, Row, Transition
 from wavetank.runs.run import Run
 from wavetank.runs.step_failures import EVERY_STEP_ENDS
 from wavetank.serve.fault_schedule import InjectedFault
@@ -118,7 +118,7 @@ class _ObservedRun(Run[ControlPlane]):
 
     __slots__ = ("_violated", "cuts", "seen")
 
-    def __init__(self, layer: Layer[ControlPlane], config: Any, checker: Checker[Any]) -> None:
+    def __init__(self, layer: Model[ControlPlane], config: Any, checker: Checker[Any]) -> None:
         self.seen: tuple[Observation, ...] = ()
         self.cuts: list[Run[ControlPlane]] = []
         self._violated: set[str] = set()

@@ -22,7 +22,7 @@ from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.invariants.renamed import present_name
 from wavetank.inventory.configuration import load_manifest_world
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Layer, Row
+from wavetank.model.world import Model, Row
 from wavetank.proofs.refinement import refinement_invariants
 from wavetank.runs.run import Run
 from wavetank.stateful.selection import is_user_declared, select_user_invariants
@@ -143,7 +143,7 @@ def _claims_of(machine: Any, checker: Checker[Any]) -> Checker[Any] | None:
     return Checker.of(checker.layer, declared) if has_claims and not changes_the_model else None
 
 
-def _fault_seconds(machine: Any, layer: Layer[Any]) -> dict[str, int]:
+def _fault_seconds(machine: Any, layer: Model[Any]) -> dict[str, int]:
     given = getattr(machine, "fault_seconds", {})
     if not isinstance(given, Mapping) or any(type(n) is not int or n < 0 for n in given.values()):
         raise BadInput('fault_seconds: expected seconds for each fault, as in {"crash_node": 120}')
@@ -255,7 +255,7 @@ def _select_invariants(machine: Any, available: Sequence[Invariant]) -> list[Inv
     ]
 
 
-def _elect_leader(layer: Layer[Any], run: Run[Any]) -> None:
+def _elect_leader(layer: Model[Any], run: Run[Any]) -> None:
     """Take fair steps until there is a leader, and then finish that round."""
     for _ in range(MAX_ROUNDS):
         if run.follow(layer.calm(run.world)) or not pending_work(run.world):

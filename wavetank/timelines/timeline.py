@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 from attrs import asdict, evolve, frozen
 
 from wavetank.drivers.corpus import decode_actions, encode_actions
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.runs.fair_schedule import Order
 
 
@@ -61,7 +61,7 @@ class Timeline:
         """Return the timeline with one more disturbance."""
         return evolve(self, disturbances=(*self.disturbances, (point, disturbance)))
 
-    def to_json(self, layer: Layer[Any]) -> str:
+    def to_json(self, layer: Model[Any]) -> str:
         """Return the timeline as text."""
 
         def encode(each: Disturbance) -> dict[str, Any]:
@@ -71,7 +71,7 @@ class Timeline:
         return json.dumps([self.opening, disturbances, asdict(self.order)])
 
     @classmethod
-    def from_json(cls, layer: Layer[Any], text: str) -> Timeline | None:
+    def from_json(cls, layer: Model[Any], text: str) -> Timeline | None:
         """Return the timeline of :meth:`to_json`, or None if the model has no such actions."""
 
         def decode(data: dict[str, Any]) -> Disturbance:

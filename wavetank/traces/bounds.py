@@ -11,14 +11,14 @@ import attrs
 
 from wavetank.model.faults import fault_label
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.support.errors import BadInput, did_you_mean, short_repr
 
 MAX_COUNT = 10_000
 """The maximum for any count in a configuration: members, clients, requests or rounds."""
 
 
-def check_config(layer: Layer[Any], config: Any, where: str) -> None:
+def check_config(layer: Model[Any], config: Any, where: str) -> None:
     """Raise ``BadInput`` with the file and JSON path of the first value that is out of bounds."""
     names = {row.fault for row in layer.rules if row.fault is not None}
     _check_fields(config, layer.config(), names, where, "$.config")

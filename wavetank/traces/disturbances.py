@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.variants.restrictions import USER_OPERATIONS
 
 NO_STEP_POSSIBLE = "it tests nothing, because none of its steps can be taken now"
@@ -13,14 +13,14 @@ NO_STEP_POSSIBLE = "it tests nothing, because none of its steps can be taken now
 _OPERATIONS = frozenset(USER_OPERATIONS.values())
 
 
-def is_disturbance(layer: Layer[Any], action: Action) -> bool:
+def is_disturbance(layer: Model[Any], action: Action) -> bool:
     """Return whether an action is a fault or a user operation."""
     rule = layer.rule_of(action)
     return (rule is not None and bool(rule.fault)) or type(action).kind() in _OPERATIONS
 
 
 def why_nothing_is_tested(
-    layer: Layer[Any], saved: Sequence[Action], taken: Sequence[Action]
+    layer: Model[Any], saved: Sequence[Action], taken: Sequence[Action]
 ) -> str | None:
     """Return why a replay that took ``taken`` for the ``saved`` actions proves nothing, or None."""
     lost = [each for each in saved if is_disturbance(layer, each)]

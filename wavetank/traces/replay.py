@@ -20,7 +20,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind, Level
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Layer, Observation, Transition
+from wavetank.model.world import Action, Model, Observation, Transition
 from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.fair_loops import check_loop_or_calm
@@ -88,7 +88,7 @@ def defect_of(trace: Trace) -> Defect | None:
     return None if trace.defect is None else defect_named(trace.defect)
 
 
-def _invariants_to_check(trace: Trace, layer: Layer[Any], *, only: bool) -> tuple[Invariant, ...]:
+def _invariants_to_check(trace: Trace, layer: Model[Any], *, only: bool) -> tuple[Invariant, ...]:
     if only and trace.invariant in refinement_names(layer):
         return (refinement_invariant(trace.invariant),)
     is_own_check = trace.machine is not None and trace.machine.is_own_check
@@ -192,7 +192,7 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
     return _classify_findings(trace, run.findings, len(run.actions), drifted)
 
 
-def _is_liveness(trace: Trace, layer: Layer[Any]) -> bool:
+def _is_liveness(trace: Trace, layer: Model[Any]) -> bool:
     kinds = {inv.name: inv.kind for inv in invariants_for(layer, None)}
     return kinds.get(trace.invariant) is Kind.EVENTUALLY
 
@@ -269,7 +269,7 @@ def level_of(trace: Trace) -> Level:
         return Level.CUSTOM
 
 
-def _run_full_calm_phase(trace: Trace, layer: Layer[Any]) -> CalmResult[Any] | None:
+def _run_full_calm_phase(trace: Trace, layer: Model[Any]) -> CalmResult[Any] | None:
     """Return the recovery phase that waits for all invariants, if it ends with the trace's
     unsatisfied.
     """
@@ -324,7 +324,7 @@ def rebase(trace: Trace) -> Trace | None:
     return None
 
 
-def _fault_free_steps(layer: Layer[Any], world: Any) -> list[Action]:
+def _fault_free_steps(layer: Model[Any], world: Any) -> list[Action]:
     """Return one enabled action of each kind that is not a fault."""
     first = (next(rule.enabled(world), None) for rule in layer.rules if rule.fault is None)
     return [action for action in first if action is not None]

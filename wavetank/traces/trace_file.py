@@ -19,7 +19,7 @@ from wavetank.extensions import invariant_named, missing_extensions
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.renamed import released_name
 from wavetank.model.digest import digester
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.runs.run import state_after, why_not_enabled
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput, did_you_mean, short_repr
@@ -204,7 +204,7 @@ def _build_unique_object(pairs: list[tuple[str, Any]], where: str) -> dict[str, 
 
 
 def _build_trace(
-    parts: dict[str, Any], layer: Layer[Any], where: str, *, is_viewed: bool = False
+    parts: dict[str, Any], layer: Model[Any], where: str, *, is_viewed: bool = False
 ) -> Trace:
     """Build the trace from JSON fields whose presence and types have been checked."""
     machine = _parse_machine(parts, where)
@@ -266,7 +266,7 @@ def _parse_machine(parts: dict[str, Any], where: str) -> MachineRecord | None:
 
 
 def _parse_actions(
-    parts: dict[str, Any], name: str, layer: Layer[Any], where: str
+    parts: dict[str, Any], name: str, layer: Model[Any], where: str
 ) -> tuple[Any, ...]:
     """Parse the actions in the field ``name``."""
     kinds = {rule.name: rule.action for rule in layer.rules}

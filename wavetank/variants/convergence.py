@@ -8,7 +8,7 @@ from typing import Any
 
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.support.errors import BadInput
 
@@ -58,7 +58,7 @@ def _unsettled_pods(plane: ControlPlane) -> Iterator[str]:
             yield f"Pod {key_of(pod)} is {'not ready' if pod.spec.node_name else 'not scheduled'}"
 
 
-def rounds_to_converge(layer: Layer[Any], config: Any) -> int:
+def rounds_to_converge(layer: Model[Any], config: Any) -> int:
     """Return the number of fair rounds after which the initial state has converged.
 
     It must be converged in two rounds in a row, so that endpoints and budgets have caught up.

@@ -16,7 +16,7 @@ from wavetank.model.faults import fault_label as fault_label
 from wavetank.model.faults import snake_case
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.variants.convergence import rounds_to_converge
 from wavetank.worlds import custom_faults
@@ -55,12 +55,12 @@ CUSTOM_FAULT_LIMIT = 1
 """How often a user's own fault may happen in a run, unless the faults are listed."""
 
 
-def fault_labels(layer: Layer[Any]) -> list[str]:
+def fault_labels(layer: Model[Any]) -> list[str]:
     """Return the names of a model's faults, sorted."""
     return sorted({fault_label(row.fault) for row in layer.rules if row.fault})
 
 
-def fault_named(layer: Layer[Any], name: str) -> str:
+def fault_named(layer: Model[Any], name: str) -> str:
     """Return the fault budget that ``name`` means. Raises ``BadInput`` if there is none.
 
     The name of the budget and the name of any action that uses it are accepted.
@@ -120,7 +120,7 @@ def with_cluster_config(config: Any, **changes: Any) -> Any:
     return evolve(config, kube=evolve(config.kube, **changes))
 
 
-def fault_owner(layer: Layer[Any], config: Any, fault: str) -> str:
+def fault_owner(layer: Model[Any], config: Any, fault: str) -> str:
     """Return the field of ``config`` that holds a fault's budget; "" for ``config`` itself."""
     if hasattr(config, "faults"):
         return ""
@@ -151,7 +151,7 @@ class Restrictions:
     user_operations: Iterable[str] | None = None
     max_user_operations: int | None = None
 
-    def apply(self, layer: Layer[Any], config: Any, custom_limit: int = CUSTOM_FAULT_LIMIT) -> Any:
+    def apply(self, layer: Model[Any], config: Any, custom_limit: int = CUSTOM_FAULT_LIMIT) -> Any:
         """Return ``config`` under these restrictions. Raises ``BadInput``.
 
         Without ``faults``, a user's own fault that ``config`` does not name gets ``custom_limit``.
@@ -193,7 +193,7 @@ def _count(name: str, value: Any) -> int:
     return value
 
 
-def _with_custom_faults(layer: Layer[Any], config: Any, limit: int) -> Any:
+def _with_custom_faults(layer: Model[Any], config: Any, limit: int) -> Any:
     """Give the user's own faults a default limit, unless the configuration has no faults."""
     names = custom_faults(layer)
     if not names or not fault_limits(config):
@@ -203,7 +203,7 @@ def _with_custom_faults(layer: Layer[Any], config: Any, limit: int) -> Any:
     return evolve(config, kube=part) if hasattr(config, "kube") else part
 
 
-def _with_faults(layer: Layer[Any], config: Any, limits: Mapping[str, int]) -> Any:
+def _with_faults(layer: Model[Any], config: Any, limits: Mapping[str, int]) -> Any:
     if not isinstance(limits, Mapping):
         raise BadInput('faults: expected a maximum for each fault, as in {"crash_node": 1}')
     wanted = {fault_named(layer, name): _count(name, count) for name, count in limits.items()}

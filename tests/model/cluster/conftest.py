@@ -19,7 +19,7 @@ from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.world import Action, Layer, Observation
+from wavetank.model.world import Action, Model, Observation
 from wavetank.model.worlds.kube import kube_layer
 
 
@@ -62,7 +62,7 @@ CONTROLLERS = (
 class Port:
     """A run told step by step: ``do`` takes actions, ``seen`` has what was observed."""
 
-    def __init__(self, layer: Layer[ControlPlane], config: KubeConfig) -> None:
+    def __init__(self, layer: Model[ControlPlane], config: KubeConfig) -> None:
         self.layer = layer
         self.cast = Cast(CONTROLLERS)
         self.world = layer.start(config)
@@ -97,12 +97,12 @@ class Port:
 
 
 @pytest.fixture
-def layer() -> Layer[ControlPlane]:
+def layer() -> Model[ControlPlane]:
     return kube_layer(CONTROLLERS, stock=())
 
 
 @pytest.fixture
-def port(layer: Layer[ControlPlane]) -> Port:
+def port(layer: Model[ControlPlane]) -> Port:
     """The default world, with all faults allowed."""
     return Port(layer, evolve(KubeConfig(), faults=KubeConfig().faults.set("skew clock", 1)))
 

@@ -35,7 +35,7 @@ from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_1_34
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action, Layer, Transition
+from wavetank.model.world import Action, Model, Transition
 from wavetank.model.worlds.served import FOR_CLIENTS, served_layer
 from wavetank.model.worlds.served_cluster import complete_cluster
 
@@ -93,7 +93,7 @@ _REQUESTS = {
 
 
 @cache
-def _layer() -> Layer[ControlPlane]:
+def _layer() -> Model[ControlPlane]:
     return served_layer(stock=(*DEFAULT_CONTROLLERS, *_DISABLED_BY_DEFAULT))
 
 

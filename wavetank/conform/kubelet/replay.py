@@ -35,7 +35,7 @@ from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.kubelet.probing import is_before_its_probes
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.world import Action, Layer, Transition
+from wavetank.model.world import Action, Model, Transition
 from wavetank.model.worlds.served import served_layer
 from wavetank.support.discovery import subcomponent_of
 
@@ -46,7 +46,7 @@ MAX_PASSES = 20
 
 
 @cache
-def layer() -> Layer[ControlPlane]:
+def layer() -> Model[ControlPlane]:
     """Return a model with an API server, clients and kubelets, and no controllers."""
     return served_layer(stock=())
 

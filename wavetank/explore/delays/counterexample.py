@@ -9,7 +9,7 @@ from wavetank.explore.delays.scheduler import process_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.runs.run import Run, state_after
 from wavetank.runs.shrink import shrink
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
@@ -57,7 +57,7 @@ def _bundle_turns(run: Run[ControlPlane]) -> list[Action]:
 
 
 def _turn_length(
-    layer: Layer[ControlPlane], process: ProcessName, states: list[ControlPlane]
+    layer: Model[ControlPlane], process: ProcessName, states: list[ControlPlane]
 ) -> int:
     """Return the number of steps of a ``CatchUp`` that passes through ``states``, or else 0."""
     if process not in states[0].processes or layer.why_not(states[0], CatchUp(process)):

@@ -19,7 +19,7 @@ from wavetank.model.cluster.config import KubeConfig, example_node, web_deployme
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.config import REPLICATION_ONLY
-from wavetank.model.world import Action, Layer, Rule
+from wavetank.model.world import Action, Model, Rule
 from wavetank.model.worlds.full_world import FullConfig
 from wavetank.worlds import layer_named
 
@@ -49,7 +49,7 @@ class Small:
     worlds that are more steps away are not looked at; None for all.
     """
 
-    layer: Layer[Any]
+    layer: Model[Any]
     config: Any
     depth: int | None = None
     without: tuple[str, ...] = field(default=())

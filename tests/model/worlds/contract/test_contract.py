@@ -20,7 +20,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import (
     Action,
     Component,
-    Layer,
+    Model,
     NotEnabled,
     Rule,
     Schedule,
@@ -30,16 +30,16 @@ from wavetank.model.world import (
 
 
 @pytest.fixture(params=LAYERS)
-def layer(request: pytest.FixtureRequest) -> Layer[Any]:
+def layer(request: pytest.FixtureRequest) -> Model[Any]:
     return LAYERS[request.param]
 
 
-def test_every_kind_of_action_has_a_name_of_its_own(layer: Layer[Any]) -> None:
+def test_every_kind_of_action_has_a_name_of_its_own(layer: Model[Any]) -> None:
     names = Counter(rule.name for rule in layer.rules)
     assert [name for name, count in names.items() if count > 1] == []
 
 
-def test_what_is_not_allowed_is_never_enabled(layer: Layer[Any]) -> None:
+def test_what_is_not_allowed_is_never_enabled(layer: Model[Any]) -> None:
     for world in usual_worlds(layer):
         for rule in layer.rules:
             if not rule.allowed(world):
@@ -58,14 +58,14 @@ def all_of(rule: Any, world: Any) -> Iterator[Any]:
     return (rule.action(*values) for values in found)
 
 
-def test_enabled_are_the_domains_filtered_by_why_not(layer: Layer[Any]) -> None:
+def test_enabled_are_the_domains_filtered_by_why_not(layer: Model[Any]) -> None:
     for world in usual_worlds(layer):
         for rule in layer.rules:
             possible = [each for each in all_of(rule, world) if rule.why_not(world, each) is None]
             assert list(rule.enabled(world)) == possible, rule.name
 
 
-def test_what_is_enabled_is_in_the_domains(layer: Layer[Any]) -> None:
+def test_what_is_enabled_is_in_the_domains(layer: Model[Any]) -> None:
     for world in usual_worlds(layer):
         for rule in layer.rules:
             for action in rule.enabled(world):
@@ -73,7 +73,7 @@ def test_what_is_enabled_is_in_the_domains(layer: Layer[Any]) -> None:
                 assert all(map(contains, rule.domains(world), values)), action
 
 
-def test_candidates_are_cheap_because_they_are_few(layer: Layer[Any]) -> None:
+def test_candidates_are_cheap_because_they_are_few(layer: Model[Any]) -> None:
     for world in random_worlds(layer, walks=1):
         for rule in layer.rules:
             there = None if rule.candidates is None else rule.candidates(world)
@@ -84,7 +84,7 @@ def test_candidates_are_cheap_because_they_are_few(layer: Layer[Any]) -> None:
                 assert len(set(listed)) == len(listed), rule.name
 
 
-def test_domains_only_grow_at_their_end(layer: Layer[Any]) -> None:
+def test_domains_only_grow_at_their_end(layer: Model[Any]) -> None:
     start = layer.start(layer.config())
     before = {rule.name: rule.domains(start) for rule in layer.rules}
     for world in random_worlds(layer, walks=1, every=1):
@@ -97,7 +97,7 @@ def test_domains_only_grow_at_their_end(layer: Layer[Any]) -> None:
             before[rule.name] = now
 
 
-def test_equal_worlds_hash_and_digest_alike(layer: Layer[Any]) -> None:
+def test_equal_worlds_hash_and_digest_alike(layer: Model[Any]) -> None:
     once = list(random_worlds(layer, walks=2))
     again = list(random_worlds(layer, walks=2))
     assert once == again
@@ -106,7 +106,7 @@ def test_equal_worlds_hash_and_digest_alike(layer: Layer[Any]) -> None:
     assert len({digest(world) for world in once}) == len(set(once))
 
 
-def test_a_step_leaves_the_world_before_it_as_it_was(layer: Layer[Any]) -> None:
+def test_a_step_leaves_the_world_before_it_as_it_was(layer: Model[Any]) -> None:
     for world in random_worlds(layer, walks=1):
         was = digest(world)
         for action in layer.enabled(world):
@@ -114,7 +114,7 @@ def test_a_step_leaves_the_world_before_it_as_it_was(layer: Layer[Any]) -> None:
         assert digest(world) == was
 
 
-def test_a_schedule_is_made_of_steps_that_are_enabled(layer: Layer[Any]) -> None:
+def test_a_schedule_is_made_of_steps_that_are_enabled(layer: Model[Any]) -> None:
     schedules = [row for row in layer.rules if isinstance(row, Schedule)]
     for world in usual_worlds(layer):
         for row in schedules:
@@ -165,8 +165,8 @@ def blinks(lamp: Lamp, action: Blink) -> Steps[Lamp]:
     yield Switch()
 
 
-def lamp_layer(*rules: Any) -> Layer[Lamp]:
-    return Layer(
+def lamp_layer(*rules: Any) -> Model[Lamp]:
+    return Model(
         name="lamp",
         config=Lighter,
         start=lambda config: Lamp(),

@@ -16,7 +16,7 @@ from tests.model.worlds.contract.worlds import LAYERS, random_worlds
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.canonical import OutlinedForm
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.model.worlds.fair_round import fair_round
 
 ROUNDS = 12
@@ -26,11 +26,11 @@ FEWER = {"kube": 2, "network": 3, "full": 3}
 
 
 @pytest.fixture(params=LAYERS)
-def layer(request: pytest.FixtureRequest) -> Layer[Any]:
+def layer(request: pytest.FixtureRequest) -> Model[Any]:
     return LAYERS[request.param]
 
 
-def fair_rounds(layer: Layer[Any], world: Any) -> Iterator[Any]:
+def fair_rounds(layer: Model[Any], world: Any) -> Iterator[Any]:
     for _ in range(ROUNDS):
         yield world
         world = fair_round(layer, world)
@@ -43,7 +43,7 @@ def differing(one: tuple[Any, ...], two: tuple[Any, ...]) -> str:
 
 
 @pytest.mark.slow
-def test_a_world_and_its_twin_go_on_alike(layer: Layer[Any]) -> None:
+def test_a_world_and_its_twin_go_on_alike(layer: Model[Any]) -> None:
     for world in random_worlds(layer, seed=1, walks=3, every=20 * FEWER.get(layer.name, 1)):
         pairs = zip(
             fair_rounds(layer, world), fair_rounds(layer, twin_of(layer, world)), strict=True
@@ -54,7 +54,7 @@ def test_a_world_and_its_twin_go_on_alike(layer: Layer[Any]) -> None:
 
 
 @pytest.mark.slow
-def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Layer[Any]) -> None:
+def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Model[Any]) -> None:
     told_by_worlds = tuple(each for each in invariants_for(layer) if not each.all_ghosts)
     checker = Checker.of(layer, told_by_worlds)
     follower: dict[Any, tuple[Any, Any]] = {}
@@ -69,7 +69,7 @@ def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Layer[Any]) -> N
             before = shape
 
 
-def test_states_with_one_form_have_one_outline(layer: Layer[Any]) -> None:
+def test_states_with_one_form_have_one_outline(layer: Model[Any]) -> None:
     if not isinstance(layer.shape, OutlinedForm):
         pytest.skip("the model has no outline")
     outlines: dict[Any, Any] = {}

@@ -14,7 +14,7 @@ import pytest
 from attrs import asdict, frozen
 
 from tests.model.worlds.contract.reachable import PINNED, SMALL, Reachable, Small, explore
-from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.model.world import Action, Component, Model, Rule, Transition
 
 
 @pytest.mark.slow
@@ -36,7 +36,7 @@ class Turn(Action):
 
 
 TURNS = (3, 4, 5)
-LOCK: Layer[tuple[int, ...]] = Layer(
+LOCK: Model[tuple[int, ...]] = Model(
     name="lock",
     config=type(None),
     start=lambda config: (0, 0, 0),

@@ -25,7 +25,7 @@ from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.message import Message
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action, Layer, Rule
+from wavetank.model.world import Action, Model, Rule
 from wavetank.worlds import layer_named
 
 CONFIGS = {
@@ -66,7 +66,7 @@ def told(observed: tuple[Any, ...]) -> tuple[Any, ...]:
     return tuple(seen.given if isinstance(seen, Handled) else seen for seen in observed)
 
 
-def _walk(layer: Layer[Any], world: Any, random: Random) -> Iterator[tuple[Action, Any]]:
+def _walk(layer: Model[Any], world: Any, random: Random) -> Iterator[tuple[Action, Any]]:
     rules = [rule for rule in layer.rules if isinstance(rule, Rule) and rule.name != "tick"]
     for _ in range(STEPS):
         enabled = {rule: there for rule in rules if (there := list(rule.enabled(world)))}

@@ -6,17 +6,17 @@ import pytest
 
 from tests.model.worlds.contract.worlds import LAYERS, usual_worlds
 from wavetank.extensions import invariants_for
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import dump_trace, load_trace
 
 
 @pytest.fixture(params=LAYERS)
-def layer(request: pytest.FixtureRequest) -> Layer[Any]:
+def layer(request: pytest.FixtureRequest) -> Model[Any]:
     return LAYERS[request.param]
 
 
-def some_of_every_kind(layer: Layer[Any]) -> tuple[Action, ...]:
+def some_of_every_kind(layer: Model[Any]) -> tuple[Action, ...]:
     """The first two enabled actions of each kind, of every world on the way of random walks."""
     found: dict[str, list[Action]] = {}
     for world in usual_worlds(layer):
@@ -28,7 +28,7 @@ def some_of_every_kind(layer: Layer[Any]) -> tuple[Action, ...]:
     return tuple(action for actions in found.values() for action in actions)
 
 
-def test_every_action_is_read_back_from_a_trace_as_it_was(layer: Layer[Any]) -> None:
+def test_every_action_is_read_back_from_a_trace_as_it_was(layer: Model[Any]) -> None:
     actions = some_of_every_kind(layer)
     trace = Trace(
         layer=layer.name,
@@ -42,7 +42,7 @@ def test_every_action_is_read_back_from_a_trace_as_it_was(layer: Layer[Any]) -> 
     assert load_trace(dump_trace(trace), "t.json").actions == actions
 
 
-def test_a_kind_of_action_has_one_sentence_in_words(layer: Layer[Any]) -> None:
+def test_a_kind_of_action_has_one_sentence_in_words(layer: Model[Any]) -> None:
     for action in some_of_every_kind(layer):
         said = action.sentence()
         assert said and "\n" not in said and not said.endswith("."), said

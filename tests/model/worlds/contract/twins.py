@@ -15,7 +15,7 @@ from wavetank.model.raft.group.form import lowest_living_term
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import Address, Mark, Moment, Revision, Since, Stamp, Term, Version
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.model.worlds.full_form import lowest_living_revision
 from wavetank.model.worlds.full_world import FullWorld
 
@@ -29,7 +29,7 @@ LATER = 1000
 Renaming = dict[Any, Callable[[Any], Any]]
 
 
-def twin_of(layer: Layer[Any], world: Any) -> Any:
+def twin_of(layer: Model[Any], world: Any) -> Any:
     """The twin of a world of this layer; the world itself where none is known.
 
     Time 0 stands for no time, so a control plane of that moment has none.

@@ -12,14 +12,14 @@ from typing import Any
 
 from wavetank.drivers.decode import STEP_BYTES, ActionTable
 from wavetank.drivers.random_walk import draw_swarm_weights
-from wavetank.model.world import Layer
+from wavetank.model.world import Model
 from wavetank.worlds import layer_named, world_names
 
-LAYERS: dict[str, Layer[Any]] = {name: layer_named(name) for name in world_names()}
+LAYERS: dict[str, Model[Any]] = {name: layer_named(name) for name in world_names()}
 
 
 def random_worlds(
-    layer: Layer[Any],
+    layer: Model[Any],
     *,
     config: Any = None,
     seed: int = 0,
@@ -52,6 +52,6 @@ def random_worlds(
 
 
 @cache
-def usual_worlds(layer: Layer[Any]) -> tuple[Any, ...]:
+def usual_worlds(layer: Model[Any]) -> tuple[Any, ...]:
     """Those of four walks, made once for all who ask something of them."""
     return tuple(random_worlds(layer))

@@ -10,13 +10,13 @@ import pytest
 
 from wavetank.drivers.decode import STEP_BYTES, ActionTable
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action, Layer, Transition
+from wavetank.model.world import Action, Model, Transition
 from wavetank.model.worlds.full import FULL
 from wavetank.model.worlds.kube import KUBE
 
 
 def small_steps(
-    layer: Layer[Any], seed: int, draws: int
+    layer: Model[Any], seed: int, draws: int
 ) -> Iterator[tuple[Any, Action, Transition[Any]]]:
     """The small steps of a random walk and of a fair round after it, each with the world before."""
     random, world = Random(seed), layer.start(layer.config())
@@ -43,7 +43,7 @@ def small_steps(
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
 @pytest.mark.parametrize("layer", [KUBE, FULL], ids=["kube", "full"])
-def test_a_step_makes_one_write_and_brings_it(layer: Layer[Any], seed: int) -> None:
+def test_a_step_makes_one_write_and_brings_it(layer: Model[Any], seed: int) -> None:
     writes, hidden = 0, []
     for before, small, moved in small_steps(layer, seed, draws=1500):
         here = [each for each in moved.observed if isinstance(each, ApiEvent)]

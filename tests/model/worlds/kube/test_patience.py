@@ -18,7 +18,7 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.cluster.work import CatchUp
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Model
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.calm import CalmResult, run_calm_phase
 
@@ -47,7 +47,7 @@ def rolled_out(deployment: Deployment) -> Any:
     return KUBE.step(world, RollOut("default/web", "web:2")).world
 
 
-def calm_of(world: Any, layer: Layer[Any] = KUBE, name: str = "") -> CalmResult[Any]:
+def calm_of(world: Any, layer: Model[Any] = KUBE, name: str = "") -> CalmResult[Any]:
     asked = [inv for inv in invariants_for(KUBE) if name in ("", inv.name)]
     checker = Checker.of(layer, asked)
     return run_calm_phase(checker, checker.start(world)[0], world)
