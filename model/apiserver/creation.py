@@ -14,6 +14,7 @@ from wavetank.model.api.batch import Job
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.job_selector import new_selector_is_good, with_own_selector
 from wavetank.model.api.kinds import causes_of_new, kind_named, store_key_of
+from wavetank.model.api.label_keys import with_label_keys
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, is_gated
@@ -167,6 +168,7 @@ def as_created(obj: Any, uid: str, now: Moment, terms: Terms = IN_WORLDS) -> Any
         deletion_grace_period_seconds=None,
     )
     obj = evolve(obj, metadata=metadata)
-    if isinstance(obj, Pod) and is_gated(obj):
-        return evolve(obj, status=evolve(obj.status, conditions=(GATED,)))
+    if isinstance(obj, Pod):
+        obj = with_label_keys(obj)
+        return evolve(obj, status=evolve(obj.status, conditions=(GATED,))) if is_gated(obj) else obj
     return with_own_selector(obj, terms.release.job_labels) if isinstance(obj, Job) else obj

@@ -10,7 +10,7 @@ from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.label_validation import is_supported
-from wavetank.model.api.service import ServiceSpec
+from wavetank.model.api.service import Service, ServiceSpec
 from wavetank.model.api.service_validation import (
     FAMILIES,
     addresses_are_good,
@@ -55,6 +55,18 @@ def with_families(spec: ServiceSpec, was: ServiceSpec) -> ServiceSpec | tuple[Ca
     named = (*spec.rest.get(FAMILIES_AT, ()), *map(family_of, addresses_of(spec)), *FAMILIES)
     families = tuple(dict.fromkeys(named))[: 1 if policy == _SINGLE else None]
     return tuple(causes) or saying(saying(spec, POLICY, policy), FAMILIES_AT, families)
+
+
+def with_families_on_read(service: Service) -> Service:
+    """Fill in the fields that follow from ``clusterIP``, as ``defaultOnReadService`` does.
+
+    Services that simulated clients create are stored without them, headless ones too.
+    """
+    spec = service.spec
+    if not spec.cluster_ip or all(key in spec.rest for key in (FAMILIES_AT, POLICY, IPS)):
+        return service
+    settled = with_families(saying(spec, IPS, tuple(addresses_of(spec))), ServiceSpec())
+    return service if isinstance(settled, tuple) else evolve(service, spec=settled)
 
 
 def saying(spec: ServiceSpec, key: str, value: Any) -> ServiceSpec:

@@ -1,4 +1,4 @@
-"""Pod and node status fields that a real kubelet reports and no simulated component reads.
+"""Fields of pods, nodes and node Leases that a real kubelet reports and the model leaves out.
 
 Models ``generateAPIPodStatus`` (pkg/kubelet/kubelet_pods.go), ``status/generate.go`` and
 ``nodestatus/setters.go``. These fields are for external clients. They are derived from what the
@@ -10,6 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from typing import Any
+
+from wavetank.model.api.coordination import NODE_LEASES
+from wavetank.model.api.times import format_time, parse_time
 
 ENDED = ("Succeeded", "Failed")
 
@@ -28,7 +31,7 @@ _NODE_INFO = {
 
 
 def complete(data: dict[str, Any]) -> None:
-    """Add the derived status fields, in place, to the JSON of a kubelet-managed pod or node."""
+    """Add the derived fields, in place, to the JSON of a kubelet-managed pod, node or Lease."""
     status = data.get("status") or {}
     if data["kind"] == "Pod" and status.get("startTime") and status.get("containerStatuses"):
         _complete_pod(data["spec"], status)
@@ -39,6 +42,20 @@ def complete(data: dict[str, Any]) -> None:
         status.setdefault("nodeInfo", _NODE_INFO)
         hostname = {"type": "Hostname", "address": data["metadata"]["name"]}
         status.setdefault("addresses", [hostname])
+    elif data["kind"] == "Lease":
+        _complete_lease(data["metadata"], data.get("spec") or {})
+
+
+def _complete_lease(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:
+    """Date a node's Lease that was never renewed from its creation.
+
+    The real node lifecycle controller ignores every renewal of a Lease that it first saw without
+    ``renewTime``.
+    """
+    holder = spec.get("holderIdentity")
+    if metadata.get("namespace") == NODE_LEASES and holder and holder == metadata.get("name"):
+        created = parse_time(metadata.get("creationTimestamp") or "") or 0
+        spec.setdefault("renewTime", format_time(created, micro=True))
 
 
 def _of(status: Mapping[str, Any], key: str) -> Iterable[dict[str, Any]]:

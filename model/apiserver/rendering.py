@@ -13,14 +13,17 @@ from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.conversion import told_in
+from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.job_selector import as_read
 from wavetank.model.api.node import Node
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Service
 from wavetank.model.api.structural.reading import as_told
 from wavetank.model.api.structural.schema import Schema
 from wavetank.model.api.wire import NOTHING, Json, freeze
+from wavetank.model.apiserver.ip_families import with_families_on_read
 from wavetank.model.apiserver.kubelets_part import complete
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.requests import Response, Told
@@ -90,11 +93,13 @@ def object_data(
 
     ``schema`` is the schema of a custom kind, whose defaults are applied on every read.
     """
+    if isinstance(obj, Service) and release.says_ip_families:
+        obj = with_families_on_read(obj)
     data = encode_object(as_read(obj))
     is_custom = isinstance(obj, CustomResource)
     if schema is not None:
         data = as_told(data, schema)
-    if isinstance(obj, Node | Pod):
+    if isinstance(obj, Lease | Node | Pod):
         complete(data)
     metadata = data["metadata"]
     if resource_version:

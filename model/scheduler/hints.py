@@ -11,13 +11,14 @@ from collections.abc import Callable
 from typing import Any
 
 from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.label_keys import narrowed
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import matches
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.scheduler.filters import node_ports, node_resources_fit
 from wavetank.model.scheduler.snapshot import NodeInfo, host_ports, pod_requests, selects
-from wavetank.model.scheduler.terms import narrowed, terms_of
+from wavetank.model.scheduler.terms import terms_of
 
 OF_STORAGE = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
 

@@ -12,6 +12,7 @@ from math import inf, log
 from typing import TypeAlias
 
 from wavetank.model.api.claims import ZONE
+from wavetank.model.api.label_keys import narrowed
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
 from wavetank.model.api.selectors import (
@@ -28,7 +29,6 @@ from wavetank.model.scheduler.refusal import Refusal, never
 from wavetank.model.scheduler.scores import MAX_NODE_SCORE
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.scheduler.tally import tally
-from wavetank.model.scheduler.terms import narrowed
 from wavetank.model.values import frozen
 
 Constraints: TypeAlias = tuple[TopologySpreadConstraint, ...]

@@ -1,18 +1,17 @@
-"""Pod affinity terms and spread selectors, resolved to be independent of the declaring pod.
+"""Pod affinity terms, resolved to be independent of the declaring pod.
 
-Models ``framework.AffinityTerm``. The declaring pod's namespace and labels are resolved into the
-term, so that a thousand replicas share one value.
+Models ``framework.AffinityTerm``. The declaring pod's namespace is resolved into the term, so that
+a thousand replicas share one value. The API server has merged its label keys into the selector.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
 from functools import cached_property, lru_cache
 from typing import TypeAlias
 
 from wavetank.model.api.affinity import Affinity, PodAffinityTerm, namespace_selector_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import LabelSelector, Requirement, matches
+from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 from wavetank.model.values import frozen
@@ -62,33 +61,16 @@ class Term:
         return matches(self.selector, pod.metadata.labels)
 
 
-def narrowed(
-    selector: LabelSelector | None, keys: Iterable[str], operator: str, labels: Mapping[str, str]
-) -> LabelSelector | None:
-    """Return the selector with a requirement added for the value in ``labels`` of each key.
-
-    ``operator`` is ``In`` for ``matchLabelKeys`` and ``NotIn`` for ``mismatchLabelKeys``.
-    """
-    more = [Requirement(key, operator, (labels[key],)) for key in keys if key in labels]
-    if selector is None:
-        return None
-    return LabelSelector(selector.match_labels, (*selector.match_expressions, *more))
-
-
 def terms_of(pod: Pod) -> tuple[Term, ...]:
     """Return all of the pod's inter-pod affinity and anti-affinity terms."""
     affinity, meta = pod.spec.affinity, pod.metadata
-    return () if affinity is None else _of_this(Same(affinity), meta.namespace, meta.labels)
+    return () if affinity is None else _of_this(Same(affinity), meta.namespace)
 
 
 @lru_cache(maxsize=8192)
-def _of_this(
-    affinity: Same[Affinity], namespace: str, labels: FrozenMap[str, str]
-) -> tuple[Term, ...]:
+def _of_this(affinity: Same[Affinity], namespace: str) -> tuple[Term, ...]:
     def term(spec: PodAffinityTerm, sort: str, weight: int = 0) -> Term:
         selector, namespace_selector = spec.label_selector, namespace_selector_of(spec)
-        for name, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
-            selector = narrowed(selector, spec.rest.get(name) or (), operator, labels)
         namespaces = spec.namespaces or ((namespace,) if namespace_selector is None else ())
         return _the_one(
             Term(selector, namespaces, namespace_selector, spec.topology_key, sort, weight)

@@ -21,13 +21,12 @@ from wavetank.compat.imports import warn_deprecated
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.inventory.workloads import namespace_labels, resolve_namespace_selectors
 from wavetank.manifests import Manifests
-from wavetank.model.api.affinity import PodAffinity, PodAffinityTerm
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.kinds import store_key_of
+from wavetank.model.api.label_keys import affinity_with_label_keys
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.selectors import Requirement
 from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission import chain, config
 from wavetank.model.apiserver.admission.about import CREATE, About
@@ -247,14 +246,9 @@ class Admission:
         if is_new:
             spec = self.review(Pod(ObjectMeta(namespace=group.namespace), spec)).spec
         if spec.affinity is not None:
-            near, apart = spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity
             terms = (*spec.affinity.pod, *spec.affinity.pod_anti)
             self.selects_namespaces |= any(term.rest.get("namespaceSelector") for term in terms)
-            affinity = evolve(
-                spec.affinity,
-                pod_affinity=_with_label_keys(near, group),
-                pod_anti_affinity=_with_label_keys(apart, group),
-            )
+            affinity = affinity_with_label_keys(spec.affinity, group.labels)
             spec = resolve_namespace_selectors(evolve(spec, affinity=affinity), self.namespaces)
         return group if spec is group.spec else evolve(group, spec=spec)
 
@@ -297,23 +291,3 @@ def with_resources(
     if all(container.resources == new for container, new in pairs):
         return containers
     return tuple(evolve(container, resources=new) for container, new in pairs)
-
-
-def _with_label_keys(terms: PodAffinity | None, group: PodGroup) -> PodAffinity | None:
-    """Merge ``matchLabelKeys`` and ``mismatchLabelKeys`` into each required term's selector."""
-
-    def merged(term: PodAffinityTerm) -> PodAffinityTerm:
-        added = [
-            Requirement(key, operator, (group.labels[key],))
-            for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn"))
-            for key in term.rest.get(field) or ()
-            if key in group.labels
-        ]
-        if not added or term.label_selector is None:
-            return term
-        expressions = tuple(dict.fromkeys((*term.label_selector.match_expressions, *added)))
-        return evolve(
-            term, label_selector=evolve(term.label_selector, match_expressions=expressions)
-        )
-
-    return None if terms is None else evolve(terms, required=tuple(map(merged, terms.required)))

@@ -101,13 +101,7 @@ def term_selects(term: PodAffinityTerm, owner: Pod, other: Pod, known: Namespace
         namespace_selector, {**known.get(namespace, {}), "kubernetes.io/metadata.name": namespace}
     ):
         return False
-    owner_labels, labels = owner.metadata.labels, other.metadata.labels
-    return selector_matches(term.label_selector, labels) and all(
-        (labels.get(key) == owner_labels[key]) == is_same
-        for field, is_same in (("matchLabelKeys", True), ("mismatchLabelKeys", False))
-        for key in term.rest.get(field) or ()
-        if key in owner_labels
-    )
+    return selector_matches(term.label_selector, other.metadata.labels)
 
 
 def is_same_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:

@@ -21,6 +21,7 @@ from tests.whatif.dumps import (
 )
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.manifests.scheduler_config import read_scheduler_config
+from wavetank.model.api.label_keys import with_label_keys
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
@@ -39,7 +40,7 @@ def chosen(*items: Any, profile: Profile = CURRENT) -> str:
     """Where the one pod without a node goes."""
     objects = decoded(*items)
     (pod,) = (each for each in objects if each.kind == "Pod" and not each.spec.node_name)
-    return decide(pod, snapshot_of_objects(objects), (), profile).node
+    return decide(with_label_keys(pod), snapshot_of_objects(objects), (), profile).node
 
 
 def written(folder: Path, profile: str) -> Profile:

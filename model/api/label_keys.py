@@ -1,0 +1,71 @@
+"""Merging of ``matchLabelKeys`` and ``mismatchLabelKeys`` into the selectors of a new pod.
+
+Models ``mutatePodAffinity`` and ``mutateTopologySpreadConstraints``
+(pkg/registry/core/pod/strategy.go). The API server merges them once, at creation, so a later change
+to the pod's labels does not change which pods its terms select. A requirement that the selector
+already has is not added again, so a pod from a cluster dump can serve as a template.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import LabelSelector, Requirement
+from wavetank.model.evolve import evolve
+
+
+def narrowed(
+    selector: LabelSelector | None, keys: Iterable[str], operator: str, labels: Mapping[str, str]
+) -> LabelSelector | None:
+    """Return the selector with a requirement added for the value in ``labels`` of each key.
+
+    ``operator`` is ``In`` for ``matchLabelKeys`` and ``NotIn`` for ``mismatchLabelKeys``.
+    """
+    if selector is None:
+        return None
+    wanted = (Requirement(key, operator, (labels[key],)) for key in keys if key in labels)
+    more = [each for each in wanted if each not in selector.match_expressions]
+    if not more:
+        return selector
+    return evolve(selector, match_expressions=(*selector.match_expressions, *more))
+
+
+def with_label_keys(pod: Pod) -> Pod:
+    """Return the pod with its label keys merged. Without any, it keeps sharing its spec."""
+    spec, labels = pod.spec, pod.metadata.labels
+    affinity = spec.affinity and affinity_with_label_keys(spec.affinity, labels)
+    spreads = tuple(
+        evolve(c, label_selector=narrowed(c.label_selector, c.match_label_keys, "In", labels))
+        for c in spec.topology_spread_constraints
+    )
+    if affinity == spec.affinity and spreads == spec.topology_spread_constraints:
+        return pod
+    return evolve(pod, spec=evolve(spec, affinity=affinity, topology_spread_constraints=spreads))
+
+
+def affinity_with_label_keys(affinity: Affinity, labels: Mapping[str, str]) -> Affinity:
+    """Return the affinity of a pod with these labels, with the label keys of each term merged."""
+
+    def merged(term: PodAffinityTerm) -> PodAffinityTerm:
+        selector = term.label_selector
+        for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
+            selector = narrowed(selector, term.rest.get(field) or (), operator, labels)
+        return evolve(term, label_selector=selector)
+
+    def all_merged(terms: PodAffinity | None) -> PodAffinity | None:
+        return terms and evolve(
+            terms,
+            required=tuple(map(merged, terms.required)),
+            preferred=tuple(
+                evolve(each, pod_affinity_term=merged(each.pod_affinity_term))
+                for each in terms.preferred
+            ),
+        )
+
+    return evolve(
+        affinity,
+        pod_affinity=all_merged(affinity.pod_affinity),
+        pod_anti_affinity=all_merged(affinity.pod_anti_affinity),
+    )
