@@ -80,6 +80,7 @@ COMMANDS = {
     "live": Command("live", "Test a real etcd cluster under faults"),
     "linearizable": Command("linearizable", "Check client histories for linearizability"),
     "conform": Command("conform", "Compare the model with real Kubernetes and etcd"),
+    "install-kubernetes": Command("install_kubernetes", "Install a release for `hunt --real`"),
     "models": Command("lists", "List the models, faults and user operations"),
     "invariants": Command("lists", "List the invariants, or show one"),
     "defects": Command("lists", "List the bugs that can be injected, or show one"),
@@ -91,7 +92,7 @@ _GROUPS = {
     "test your manifests": ("check", "feasible", "whatif"),
     "search for bugs": ("hunt", "explore", "prove", "bench"),
     "inspect a counterexample": ("replay", "show", "shrink"),
-    "work with real components": ("serve", "live", "linearizable", "conform"),
+    "work with real components": ("serve", "live", "linearizable", "conform", "install-kubernetes"),
     "list what is available": ("models", "invariants", "defects"),
 }
 
@@ -154,10 +155,11 @@ def group_of(command: str) -> str:
 def _format_command_groups() -> list[str]:
     """Return one paragraph of ``--help`` for each group of commands."""
     groups: dict[str, str] = {}
+    width = max(map(len, COMMANDS)) + 2
     for name, command in COMMANDS.items():
         group = group_of(name)
         heading = groups.get(group, f"{group}:")
-        groups[group] = f"{heading}\n  {name:<14}{command.help}"
+        groups[group] = f"{heading}\n  {name:<{width}}{command.help}"
     return list(groups.values())
 
 

@@ -9,6 +9,7 @@ in a session of its own, so Ctrl-C in a terminal reaches only wavetank, which st
 from __future__ import annotations
 
 import atexit
+import os
 import re
 import socket
 import subprocess
@@ -32,6 +33,8 @@ KILL_TIMEOUT = 10
 _GO_PANIC = re.compile(r"(panic|fatal error): ")
 
 _running: set[Process] = set()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_running.clear)  # they belong to the parent
 
 
 class Process:
@@ -86,8 +89,10 @@ class Process:
 
     def start(self) -> None:
         """Start the program, unless it has been started and not killed since."""
-        if self._child is not None:
-            return
+        if self._child is None:
+            self._launch(self._command)
+
+    def _launch(self, command: Sequence[str], **options: Any) -> int:
         # An interrupt inside Popen would lose the process ID, so it is deferred.
         with defer_interrupts() as interrupts, self.log.open("ab") as log:
             output = log if self._on_line is None else subprocess.PIPE
@@ -96,9 +101,9 @@ class Process:
             if self._on_line is not None:
                 streams["stderr"] = subprocess.STDOUT
             try:
-                self._child = subprocess.Popen(self._command, **streams | self._options)
+                self._child = subprocess.Popen(command, **streams | self._options | options)
             except OSError as error:
-                raise BadInput(f"cannot run {self._command[0]}: {error.strerror}") from None
+                raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
             _running.add(self)
             watch(self._child.pid)
             if self._on_line is not None:
@@ -108,6 +113,7 @@ class Process:
         if interrupts:
             self.kill()
             raise KeyboardInterrupt
+        return self._child.pid
 
     def _forward_output(self, pipe: IO[bytes], on_line: Callable[[str], None]) -> None:
         with pipe, self.log.open("ab", buffering=0) as log:
@@ -182,15 +188,22 @@ def kill_all() -> None:
             release(child.pid)
 
 
-def run_program(*command: str, check: bool = True) -> str:
+def run_program(*command: str, check: bool = True, timeout: float | None = None) -> str:
     """Run a short command and return its standard output.
 
-    Raises :class:`BadInput` if it cannot be run or, with ``check``, if it fails.
+    Raises :class:`BadInput` if it cannot be run, times out or, with ``check``, if it fails.
     """
     try:
         done = subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
+            command,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            errors="replace",
+            check=False,
+            timeout=timeout,
         )
+    except subprocess.TimeoutExpired:
+        raise BadInput(f"{command[0]} did not finish within {timeout:g} s") from None
     except OSError as error:
         raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
     if check and done.returncode:

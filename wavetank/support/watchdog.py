@@ -74,6 +74,23 @@ def _stop_watchdog(watchdog: subprocess.Popen[bytes]) -> None:
         watchdog.communicate(timeout=2)
 
 
+def _leave_watchdog() -> None:
+    """Make a fork start a watchdog of its own, so that neither process waits for the other."""
+    global _lock  # another thread may have held it
+    _lock = threading.Lock()
+    if _start_watchdog.cache_info().currsize:
+        inherited = _start_watchdog()
+        assert inherited.stdin is not None
+        inherited.stdin.close()
+        inherited.returncode = 0  # it is not this process's child
+        atexit.unregister(_stop_watchdog)
+        _start_watchdog.cache_clear()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_leave_watchdog)
+
+
 def _clean_up_after(messages: Iterable[str]) -> None:
     watched = [
         target for target, is_watched in dict(map(json.loads, messages)).items() if is_watched

@@ -1,4 +1,4 @@
-"""The operator's processes: their environment, whether they are asleep, and killing all of them."""
+"""The processes of an operator or a real component: their environment, clock, sleep and end."""
 
 from __future__ import annotations
 
@@ -6,12 +6,13 @@ import json
 import os
 import signal
 import site
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from time import monotonic
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from wavetank.operators.process.clock import Clock, UncontrollableError, start_on_clock
 from wavetank.serve.cluster import build_kubeconfig
 from wavetank.support.interrupts import defer_interrupts
 from wavetank.support.processes import Process, run_program
@@ -22,17 +23,20 @@ KUBECONFIG_PLACEHOLDER = "{kubeconfig}"
 _CLUSTER_VARIABLES = ("KUBERNETES_SERVICE_", "KUBERNETES_PORT", "KUBERNETES_MASTER", "HELM_KUBE")
 """Prefixes of the environment variables that name another cluster."""
 
+_NO_START_TIME = "the program has no start time; pass one to `start` for a controlled clock"
+
 _PROC = Path("/proc")
 _RESCAN_S = 0.5
 """Seconds for which the list of a group's members is reused."""
 
 
-def isolated_environment(home: Path, url: str) -> dict[str, str]:
+def isolated_environment(home: Path, url: str, variables: Mapping[str, str] = {}) -> dict[str, str]:
     """Write a kubeconfig for ``url`` into ``home``, and return an environment with no other."""
     kubeconfig = home / ".kube" / "config"
     kubeconfig.parent.mkdir(exist_ok=True)
     kubeconfig.write_text(json.dumps(build_kubeconfig(url)), encoding="utf-8")
     kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_VARIABLES)}
+    kept |= variables
     unproxied = ",".join(filter(None, (kept.get("NO_PROXY") or kept.get("no_proxy"), "127.0.0.1")))
     return kept | {
         "HOME": str(home),
@@ -80,22 +84,54 @@ def _members(leader: int) -> list[_Entry]:
 class ProcessGroup(Process):
     """A :class:`Process` together with the processes that it starts.
 
-    It runs with ``home`` as its home directory, and a kubeconfig for the API server at ``url``.
+    It runs with ``home`` as its home directory, a kubeconfig for the API server at ``url``, and
+    the further environment ``variables``. Each start gives it a new ``clock``.
     """
 
-    def __init__(self, name: str, command: Sequence[str], home: Path, url: str) -> None:
-        environment = isolated_environment(home, url)
+    def __init__(
+        self,
+        name: str,
+        command: Sequence[str],
+        home: Path,
+        url: str,
+        *,
+        variables: Mapping[str, str] = {},
+    ) -> None:
+        self._environment = environment = isolated_environment(home, url, variables)
         words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
         super().__init__(name, words, home / "operator.log", env=environment)
+        self.clock = Clock(self, _NO_START_TIME)
         self._known: list[_Entry] = []
         self._scanned = 0.0
 
-    def start(self) -> None:
-        """Start the program as the leader of a new process group."""
-        super().start()
+    def start(self, now: float | None = None) -> None:
+        """Start the program as the leader of a new process group, unless it has been started.
+
+        With ``now``, in Unix seconds, its clock stands at that time. Where that is not possible, it
+        runs in real time, and ``clock.why_not`` says why.
+        """
         if self.pid is not None:
-            watch(-self.pid)
+            return
+        why_not = _NO_START_TIME
+        if now is not None:
+            try:
+                self.clock = start_on_clock(
+                    self, self._command, self._environment, now, self._launch
+                )
+                return
+            except BaseException as error:
+                self.kill()
+                if not isinstance(error, UncontrollableError):
+                    raise
+                why_not = str(error)
+        self.clock = Clock(self, why_not)
+        super().start()
+
+    def _launch(self, command: Sequence[str], **options: Any) -> int:
+        leader = super()._launch(command, **options)
+        watch(-leader)
         self._scanned = 0.0
+        return leader
 
     @property
     def is_asleep(self) -> bool:
@@ -130,6 +166,7 @@ class ProcessGroup(Process):
                     with suppress(OSError):
                         os.kill(target, signal.SIGKILL)
                 release(-leader)
+                self.clock.close()
                 super().kill()
         if interrupts:
             raise KeyboardInterrupt

@@ -1,0 +1,104 @@
+"""Installs a Kubernetes release from conda-forge, through micromamba, mamba or conda."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+from pathlib import Path
+
+from wavetank.real.releases import OLDEST_MINOR, Release, find_release
+from wavetank.support.errors import BadInput, short_repr
+from wavetank.support.processes import Process, run_program
+from wavetank.support.watchdog import watched_folder
+
+INSTALLERS = ("micromamba", "mamba", "conda")
+PACKAGE = "kubernetes-server"
+_CHANNEL = ("--override-channels", "--channel", "conda-forge")
+
+
+def find_installer() -> str:
+    """Return the path of the first of ``INSTALLERS`` that is installed."""
+    # `micromamba shell init` and `conda init` define a shell function and one of these variables.
+    for name in (*INSTALLERS, os.environ.get("MAMBA_EXE", ""), os.environ.get("CONDA_EXE", "")):
+        if path := shutil.which(name):
+            return path
+    raise BadInput(
+        "found none of micromamba, mamba and conda on the PATH; install micromamba "
+        "(https://mamba.readthedocs.io), or put kube-controller-manager and kube-scheduler in a "
+        "folder yourself"
+    )
+
+
+def choose_version(installer: str, wanted: str | None) -> str:
+    """Return the newest supported version on conda-forge that matches ``1.32`` or ``1.32.2``."""
+    versions = _available_versions(installer)
+    prefix = "" if wanted is None else f"{wanted.removeprefix('v')}."
+    if matching := [each for each in versions if f"{each}.".startswith(prefix)]:
+        return matching[-1]
+    raise BadInput(
+        f"conda-forge has no supported Kubernetes {short_repr(wanted)}; "
+        f"choose from: {', '.join(versions)}"
+    )
+
+
+def _available_versions(installer: str) -> list[str]:
+    command = installer, "search", *_CHANNEL, "--json", PACKAGE
+    try:
+        answer = json.loads(run_program(*command, check=False))
+        packages = answer.get(PACKAGE) or answer["result"]["pkgs"]  # conda's form, or mamba's
+        found = {each["version"] for each in packages}
+    except (ValueError, LookupError, TypeError, AttributeError):
+        found = set()
+    numbers = (re.fullmatch(r"1\.(\d+)\.(\d+)", str(each)) for each in found)
+    ordered = sorted((int(each[1]), int(each[2])) for each in numbers if each)
+    if versions := [f"1.{minor}.{patch}" for minor, patch in ordered if minor >= OLDEST_MINOR]:
+        return versions
+    raise BadInput(
+        "found no Kubernetes release for this platform on conda-forge; check the network, and "
+        f"run `{Path(installer).name} search {' '.join(_CHANNEL)} {PACKAGE}` to see why"
+    )
+
+
+def installed_release(folder: Path) -> Release | None:
+    """Return the release in a folder, or None if it is absent or empty. Reject other content."""
+    try:
+        if not os.path.lexists(folder) or not any(folder.iterdir()):
+            return None
+        return find_release(folder)
+    except (OSError, BadInput):
+        raise BadInput(
+            f"{folder} exists and holds no usable release; choose another folder with --into"
+        ) from None
+
+
+def install(installer: str, version: str, folder: Path) -> Release:
+    """Install a version into a folder, unless it is there already. Never replace other content."""
+    if release := installed_release(folder):
+        if release.version != version:
+            raise BadInput(
+                f"{folder} holds Kubernetes {release.version}, not {version}; "
+                "choose another folder with --into"
+            )
+        return release
+    existed, prefix = folder.exists(), folder.resolve()
+    command = [installer, "create", "--yes", "--quiet", "--prefix", str(prefix), *_CHANNEL]
+    try:
+        prefix.mkdir(parents=True, exist_ok=True)
+        prefix.rmdir()  # some installers refuse a folder that exists
+    except OSError as error:
+        raise BadInput(
+            f"cannot create {folder}: {error.strerror}; choose another with --into"
+        ) from None
+    try:
+        with watched_folder("wavetank-install-") as logs:
+            name = Path(installer).name
+            with Process(name, [*command, f"{PACKAGE}=={version}"], logs / "log") as process:
+                process.wait()
+        return find_release(folder)
+    except BaseException:
+        shutil.rmtree(prefix, ignore_errors=True)  # a partial installation would block the next
+        if existed:
+            prefix.mkdir(exist_ok=True)
+        raise
