@@ -192,6 +192,25 @@ class Invariant:
         is_built_in = module.startswith("wavetank.") and not module.startswith(_CUSTOM_PREFIX)
         return Level.GUARANTEE if is_built_in else Level.CUSTOM
 
+    @property
+    def private_read(self) -> str | None:
+        """Return how it reaches a component's private state (``f -> g -> queue``), or None.
+
+        An excuse counts too, so ask the form that is checked: see :meth:`in_hunt_for`.
+        """
+        if self.within_seconds is not None:
+            return "the timers and work queues by which within_seconds= measures time"
+        if self.component in ("raft", "etcd", "watch", "lease"):
+            return find_private_read(self, PRIVATE_IN_RAFT)
+        if self.kind is Kind.HISTORY and self.sees is None:
+            return "every observation, because it has no sees="
+        return find_private_read(self, PRIVATE_IN_KUBERNETES)
+
+    @property
+    def is_public(self) -> bool:
+        """Return whether it reads only public state, and so can judge a real component."""
+        return self.private_read is None
+
     def in_hunt_for(self, defect: str) -> Invariant | None:
         """Return the form to check in a hunt for this defect ("" for none), or None to skip it."""
         if not self.anomaly:
@@ -237,7 +256,6 @@ _BUILTIN_PACKAGE_PREFIX = "wavetank.invariants."
 _COMPONENTS_WITH_SECONDS = ("kube", "network", "full")
 _REFERENCE_PREFIXES = (f"{_BUILTIN_PACKAGE_PREFIX}reference.", "wavetank.proofs.")
 _CUSTOM_PREFIX = f"{_BUILTIN_PACKAGE_PREFIX}own."
-_RAFT_PREFIXES = (f"{_BUILTIN_PACKAGE_PREFIX}raft.", f"{_BUILTIN_PACKAGE_PREFIX}etcd.")
 
 _declared: dict[str, Invariant] = {}
 
@@ -265,12 +283,7 @@ def reject_private_reads(invariant: Invariant) -> None:
     is_checked = module.startswith(_BUILTIN_PACKAGE_PREFIX) and kind is not Kind.SOMETIMES
     if not is_checked or invariant.level is not Level.GUARANTEE:
         return
-    is_raft = module.startswith(_RAFT_PREFIXES)
-    path = find_private_read(invariant, PRIVATE_IN_RAFT if is_raft else PRIVATE_IN_KUBERNETES)
-    if kind is Kind.HISTORY and invariant.sees is None and not is_raft:
-        path = "every observation, because it has no sees="
-    if invariant.within_seconds is not None:
-        path = "the timers and work queues by which within_seconds= measures time"
+    path = invariant.private_read
     if path is not None:
         raise TypeError(
             f"guarantee {invariant.name} in {module} reads private state: {path}; use "

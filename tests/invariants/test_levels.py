@@ -127,6 +127,7 @@ def test_few_public_facts_are_declared_outside_their_module():
     for world in all_worlds():
         invariants_for(layer_named(world.name))
     functions = [getattr(each, "fold", each) for each in public_facts.values()]
+    functions = list(filter(callable, functions))
     elsewhere = {f.__name__ for f in functions if not f.__module__.endswith(".public_facts")}
     assert elsewhere == {"_resolves", "reads", "stores_to_converge"}
 

@@ -23,6 +23,9 @@ from wavetank.invariants.reference.controllers import expectations
 from wavetank.invariants.reference.kubelet import admission
 from wavetank.invariants.reference.policy import disruption_budgets
 from wavetank.invariants.reference.policy.disruption_budgets import ScaleReads
+from wavetank.invariants.reference.scheduler import preemption
+from wavetank.invariants.reference.scheduler.preemption_cascades import Cascade, _record_preemption
+from wavetank.invariants.triggers import about
 from wavetank.model.api.batch import Job
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import store_prefix
@@ -31,8 +34,9 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.client.observed import Answered, Asked, MakesRoom, ReconcileBegan
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
@@ -45,9 +49,10 @@ REPLACEMENTS = {
         "job_with_one_completion_never_runs_concurrently": "reference.batch.job_executions",
         "kubelet_admission_follows_node_pressure": "reference.kubelet.admission",
         "deployment_rollout_in_progress": "kube.apps.deployments",
-        "replicaset_creates_no_surplus_despite_cache_lag": (
-            "reference.apps.replica_set_expectations"
-        ),
+        "replicaset_creates_no_surplus_despite_cache_lag": "reference.apps.replica_set_surplus",
+        "delete_never_hits_recreated_object": "reference.controllers.writes",
+        "preemption_respects_pdbs": "reference.scheduler.preemption",
+        "preemption_does_not_cascade": "reference.scheduler.preemption_cascades",
         "replicaset_creates_no_surplus_pods": "reference.apps.replica_set_expectations",
         "daemonset_replaces_failed_pods_with_backoff": "reference.apps.daemon_sets",
         "controller_expectations_eventually_clear": "reference.controllers.expectations",
@@ -193,9 +198,7 @@ def replicaset_creates_no_surplus_despite_cache_lag(
     unseen: CreatedPods, seen: Observation
 ) -> Generator[str, None, Unseen]:
     """A ReplicaSet creates no pod beyond spec.replicas, however long its cache lags."""
-    after = yield from replica_set_expectations.replicaset_creates_no_surplus_despite_cache_lag(
-        unseen, seen
-    )
+    after = yield from replica_set_expectations.replicaset_creates_no_surplus_pods(unseen, seen)
     is_reset = after is not unseen and isinstance(seen, Answered | ReconcileBegan)
     return Unseen(after.owners, () if is_reset else getattr(unseen, "given_up", ()))
 
@@ -220,3 +223,51 @@ def replicaset_creates_no_surplus_pods(
             Unseen(unseen.owners, given_up), seen
         )
     )
+
+
+# -- formerly monitors of a controller's decisions, now invariants on writes ----------------------
+
+
+def delete_never_hits_recreated_object(
+    wanted: FrozenMap[str, str], seen: Observation
+) -> Generator[str, None, FrozenMap[str, str]]:
+    """A deletion affects the object that its sender observed, not a new object of the same name.
+
+    Users are exempt: they have no cache, and mean whichever object has the name.
+    """
+    if isinstance(seen, Asked) and seen.process != KUBECTL:
+        write = seen.request
+        if isinstance(write, Delete) and write.kind in seen.view.kinds:
+            obj = seen.view.get(write.kind, write.key)
+            key = f"{seen.process} {write.kind} {write.key}"
+            if obj is None or write.uid:  # the API server enforces a precondition
+                return wanted.discard(key) if key in wanted else wanted
+            wanted = wanted.set(key, obj.metadata.uid)
+        return wanted
+    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete) and not seen.request.uid:
+        key = f"{seen.by} {seen.kind} {seen.key}"
+        uid = wanted.get(key)
+        if uid is not None and uid != seen.uid:
+            yield about(
+                seen.by,
+                f"{seen.by} intended to delete {seen.kind} {seen.key} with UID {uid}, but deleted "
+                f"the recreated object of that name with UID {seen.uid}",
+            )
+    return wanted
+
+
+def preemption_respects_pdbs(nothing: None, seen: MakesRoom) -> Iterator[str]:  # noqa: ARG001
+    """Preemption evicts no more pods than their PodDisruptionBudgets allow."""
+    for budget in preemption.budgets_exceeded_by(seen):
+        yield (
+            f"{seen.sentence()}, violating PodDisruptionBudget {key_of(budget)} "
+            f"(disruptionsAllowed={budget.status.disruptions_allowed})"
+        )
+
+
+def preemption_does_not_cascade(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
+    """The replacement of a preemption victim does not preempt other pods."""
+    so_far, depth = _record_preemption(so_far, seen)
+    if depth > 1:
+        yield f"{seen.sentence()}: pod {seen.pod} is itself the replacement of a preempted pod"
+    return so_far

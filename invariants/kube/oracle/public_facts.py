@@ -15,9 +15,14 @@ from wavetank.invariants.visibility import public_fact
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.kubectl import Drained
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import NodeName, ProcessName
+
+REQUESTS_AND_WRITES = public_fact((Asked, ApiEvent))
+"""A value for ``sees=``. Of an ``Asked``, only ``process`` and ``request`` are public."""
 
 
 @public_fact

@@ -55,34 +55,13 @@ class CreatedPods:
     by=(REPLICA_SET_CONTROLLER,),
 )
 def replicaset_creates_no_surplus_pods(
-    unseen: CreatedPods, seen: Observation
+    created: CreatedPods, seen: Observation
 ) -> Generator[str, None, CreatedPods]:
     """A ReplicaSet creates no pod beyond spec.replicas, counting created pods not yet in its cache.
 
     The controller cannot know that count after a crash or a failed create request. Without
     ``stale_controller_consistency``, it also stops waiting after five minutes (anomaly B2).
     """
-    return (yield from _check_creation(unseen, seen))
-
-
-@history(
-    "kube",
-    source="kubernetes/kubernetes issue 129795: expectations expire",
-    start=CreatedPods(),
-    anomaly="B2",
-    unless=pod_may_be_uncached_and_unexpected,
-    of=("Pod",),
-    sees=CREATION_OBSERVATIONS,
-    by=(REPLICA_SET_CONTROLLER,),
-)
-def replicaset_creates_no_surplus_despite_cache_lag(
-    unseen: CreatedPods, seen: Observation
-) -> Generator[str, None, CreatedPods]:
-    """A ReplicaSet creates no pod beyond spec.replicas, however long its cache lags."""
-    return (yield from _check_creation(unseen, seen))
-
-
-def _check_creation(created: CreatedPods, seen: Observation) -> Generator[str, None, CreatedPods]:
     if isinstance(seen, ApiEvent) and seen.kind == "Pod":
         return _record_pod_write(created, seen)
     if (

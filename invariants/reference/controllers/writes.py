@@ -9,13 +9,26 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import history
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.field_names import json_field_name
-from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS, KUBELET_PREFIX, TTL_CONTROLLER
+from wavetank.invariants.kube.oracle.names import (
+    GARBAGE_COLLECTORS,
+    KUBELET_PREFIX,
+    NODE_LIFECYCLE_CONTROLLER,
+    TTL_CONTROLLER,
+)
+from wavetank.invariants.kube.oracle.public_facts import (
+    REQUESTS_AND_WRITES,
+    delivered_objects,
+    has_process,
+    last_delivered,
+)
 from wavetank.invariants.reference.controllers.work_queues import CHECKED_CONTROLLERS
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.client.observed import Asked
@@ -23,7 +36,7 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Observation
+from wavetank.model.world import Action
 
 
 @history(
@@ -157,38 +170,71 @@ def deleted_without_uid_precondition(
     return is_by_name and not seen.process.startswith(DELETE_BY_UID) and (seen.process,)
 
 
-@history(
+Targets = FrozenMap[str, tuple[str, int | None]]
+
+
+@ghost(
+    "kube",
+    start=lambda plane: FrozenMap[str, tuple[str, int | None]](),
+    sees=REQUESTS_AND_WRITES,
+    by=(NODE_LIFECYCLE_CONTROLLER,),
+    of=(Pod.kind,),
+    only=Only(writers=(NODE_LIFECYCLE_CONTROLLER,)),
+)
+def eviction_targets(
+    targets: Targets, before: ControlPlane, seen: Asked | ApiEvent, after: ControlPlane
+) -> Targets:
+    """For each pod name, the UID that the taint manager had been sent when it began to evict it.
+
+    An eviction is the requests of one second about that name, and the deletion that follows them.
+    With the UID goes that second, or None once the deletion is sent.
+    """
+    if isinstance(seen, ApiEvent):
+        return targets
+    request: Any = seen.request
+    obj, is_deletion = getattr(request, "obj", None), isinstance(request, Delete)
+    key = getattr(request, "key", "") if obj is None else key_of(obj)
+    if getattr(obj or request, "kind", "") != Pod.kind:
+        return targets
+    uid, since = targets.get(key, ("", None))
+    if since is None or (since != after.clock and not is_deletion):
+        pod = last_delivered(before, seen.process, Pod.kind, key)
+        uid = "" if pod is None else pod.metadata.uid
+    return targets.set(key, (uid, None if is_deletion else after.clock))
+
+
+@transition(
     "kube",
     source="kubernetes/kubernetes: taint manager and ReplicaSet delete by name",
-    start=FrozenMap(),
     anomaly="A9",
     unless=deleted_without_uid_precondition,
-    sees=(Asked, ApiEvent),
+    sees=(ApiEvent,),
     only=Only(requests=(Delete,)),
+    ghosts=(eviction_targets,),
 )
 def delete_never_hits_recreated_object(
-    wanted: FrozenMap[str, str], seen: Observation
-) -> Generator[str, None, FrozenMap[str, str]]:
-    """A deletion affects the object that its sender observed, not a new object of the same name.
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    targets: Targets,
+) -> Iterator[str]:
+    """A controller's deletion does not hit a new object that has taken the name of its target.
 
-    Users are exempt: they have no cache, and mean whichever object has the name.
+    The target was another object if no list or watch had sent the new one to the controller when it
+    began. Users are exempt: they have no cache, and mean whichever object has the name.
     """
-    if isinstance(seen, Asked) and seen.process != KUBECTL:
-        write = seen.request
-        if isinstance(write, Delete) and write.kind in seen.view.kinds:
-            obj = seen.view.get(write.kind, write.key)
-            key = f"{seen.process} {write.kind} {write.key}"
-            if obj is None or write.uid:  # the API server enforces a precondition
-                return wanted.discard(key) if key in wanted else wanted
-            wanted = wanted.set(key, obj.metadata.uid)
-        return wanted
-    if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete) and not seen.request.uid:
-        key = f"{seen.by} {seen.kind} {seen.key}"
-        uid = wanted.get(key)
-        if uid is not None and uid != seen.uid:
+    for seen in observed:
+        if seen.request.uid or seen.by == KUBECTL or not has_process(before, seen.by):
+            continue
+        if seen.kind == Pod.kind and seen.by == NODE_LIFECYCLE_CONTROLLER and seen.key in targets:
+            uid = targets[seen.key][0]
+        else:
+            sent = (each for each in delivered_objects(before, seen.by) if each.kind == seen.kind)
+            uid = next((each.metadata.uid for each in sent if key_of(each) == seen.key), "")
+        if uid and uid != seen.uid:
             yield about(
                 seen.by,
                 f"{seen.by} intended to delete {seen.kind} {seen.key} with UID {uid}, but deleted "
                 f"the recreated object of that name with UID {seen.uid}",
             )
-    return wanted

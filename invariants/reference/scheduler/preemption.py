@@ -6,32 +6,40 @@ scheduler's snapshot at that time. The cost of preempting on each node is comput
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Generator, Sequence
+from collections.abc import Callable, Container, Generator, Iterator, Sequence
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.invariant import history, sometimes
-from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
+from wavetank.invariants.invariant import history, sometimes, transition
+from wavetank.invariants.kube.oracle.disruption_budgets import (
+    count_healthy,
+    desired_healthy,
+    pods_covered_by,
+)
 from wavetank.invariants.kube.oracle.filters import PlacedPods, violates_pod_affinity
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler
 from wavetank.invariants.kube.oracle.volumes import unbound_claims
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.reference.oracle.state import processes
-from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import about
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.apiserver.requests import Bind
+from wavetank.model.apiserver.requests import Bind, Delete
 from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
+from wavetank.model.world import Action
 
 MAX_EXHAUSTIVE_NODES = 100
 """The largest cluster in which every node is a candidate. Larger clusters are sampled."""
@@ -308,11 +316,18 @@ def preemption_reserves_freed_capacity(
     return rooms
 
 
-@ghost("kube", start=lambda plane: False, sees=(MakesRoom,))
-def budgets_cannot_be_kept(
-    found: bool, before: ControlPlane, seen: MakesRoom, after: ControlPlane
-) -> bool:
-    """Whether the last preemption had no node on which it would surely violate no budget.
+@frozen
+class AllBut:
+    """An excuse for every subject except these ``keys``."""
+
+    keys: frozenset[str] = frozenset()
+
+    def __contains__(self, key: object) -> bool:
+        return key not in self.keys
+
+
+def _has_no_better_node(seen: MakesRoom) -> bool:
+    """Return whether the preemption had no node on which it would surely violate no budget.
 
     It also holds if the scheduler does not count a victim against a budget that covers it.
     """
@@ -335,31 +350,55 @@ def budgets_cannot_be_kept(
     return not any(cost is not None and cost[0] == 0 for cost in costs)
 
 
-@history(
+def budgets_exceeded_by(seen: MakesRoom) -> list[PodDisruptionBudget]:
+    """Return the cached budgets that allow fewer disruptions than the preemption causes."""
+    if PodDisruptionBudget.kind not in seen.view.kinds:
+        return []
+    victims = [pod for pod in (seen.view.get(Pod, key) for key in seen.victims) if pod is not None]
+    return [
+        budget
+        for budget in seen.view.list(PodDisruptionBudget)
+        if len(pods_covered_by(budget, victims)) > budget.status.disruptions_allowed
+    ]
+
+
+@ghost("kube", start=lambda plane: AllBut(), sees=(MakesRoom,))
+def budgets_cannot_be_kept(
+    excused: AllBut, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+) -> AllBut:
+    """The victims of preemptions that could not keep their budgets, or saw outdated ones."""
+    if budgets_exceeded_by(seen) and not _has_no_better_node(seen):
+        return AllBut(excused.keys.union(seen.victims))
+    return excused
+
+
+@transition(
     "kube",
     source="kubernetes/kubernetes issue 91492",
-    sees=(MakesRoom,),
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,)),
     anomaly="F7",
     unless=budgets_cannot_be_kept,
 )
-def preemption_respects_pdbs(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
-    """Preemption evicts no more pods than their PodDisruptionBudgets allow.
+def preemption_respects_pdbs(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """Preemption leaves as many pods ready as their PodDisruptionBudgets require.
 
     Kubernetes only prefers victims whose eviction violates no budget.
     """
-    if PodDisruptionBudget.kind not in seen.view.kinds:
-        return
-    victims = [pod for pod in (seen.view.get(Pod, key) for key in seen.victims) if pod is not None]
-    for budget in seen.view.list(PodDisruptionBudget):
-        selected = [
-            pod for pod in victims if selector_matches(budget.spec.selector, pod.metadata.labels)
-        ]
-        spare = budget.status.disruptions_allowed
-        if len(pods_covered_by(budget, selected)) > spare:
-            yield (
-                f"{seen.sentence()}, violating PodDisruptionBudget {key_of(budget)} "
-                f"(disruptionsAllowed={spare})"
-            )
+    for seen in observed:
+        for budget in after.objects(PodDisruptionBudget.kind):
+            if count_healthy(pods_covered_by(budget, (seen.before,)), {}, seen.at):
+                left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
+                if left < (least := desired_healthy(budget, budget.status.expected_pods)):
+                    yield about(
+                        seen.key,
+                        f"{seen.by} preempts pod {seen.key} and leaves "
+                        f"{format_count(left, 'ready pod')}, but PodDisruptionBudget "
+                        f"{key_of(budget)} requires {least}",
+                    )
 
 
 @sometimes(

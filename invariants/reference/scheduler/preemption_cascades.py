@@ -6,10 +6,11 @@ decision.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Hashable, Sequence
+from collections.abc import Generator, Hashable, Iterator, Sequence
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.invariant import history
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.reference.oracle.stale_snapshots import node_facts, placement_facts
@@ -17,15 +18,19 @@ from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import about
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import MakesRoom
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
+from wavetank.model.world import Action
 
 LOOP_THRESHOLD = 3
 """Repetitions after which evictions for the same reason count as an endless loop."""
+
+Victims = frozenset[tuple[str, int, str, int]]
 
 
 @frozen
@@ -87,32 +92,60 @@ def a_lower_priority_pod_is_placed(
 ) -> bool:
     """Whether the last preemptor outranked a pod on its node, so that it could preempt."""
     pod = seen.view.get(Pod, seen.pod)
-    return pod is not None and any(
+    if pod is None or not seen.victims:
+        return found
+    return any(
         node == seen.node and each.spec.priority < pod.spec.priority
         for each, node in Attempt(seen.view, seen.memory, pod).placed
     )
 
 
-@history(
+@ghost(
+    "kube",
+    start=lambda plane: Victims(),
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,)),
+)
+def preemption_victims(
+    victims: Victims, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Victims:
+    """The owner UID, priority and node of each pod that a scheduler has deleted, and its rank."""
+    return victims | {(*_owner_and_priority(seen.obj), seen.obj.spec.node_name, len(victims))}
+
+
+@transition(
     "kube",
     source="kubernetes/community pull request 1228: cascades",
-    start=Cascade(),
-    sees=(MakesRoom,),
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(writers=(SCHEDULER_PROCESS,)),
+    ghosts=(preemption_victims,),
     anomaly="F11",
     unless=a_lower_priority_pod_is_placed,
 )
-def preemption_does_not_cascade(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
+def preemption_does_not_cascade(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    victims: Victims,
+) -> Iterator[str]:
     """The replacement of a preemption victim does not preempt other pods.
 
     Kubernetes does not promise this: a replacement preempts like any other pod.
     """
-    so_far, depth = _record_preemption(so_far, seen)
-    if depth > 1:
-        yield (
-            f"{seen.sentence()}: the preemption cascades, because pod {seen.pod} is itself the "
-            "replacement of a preempted pod"
-        )
-    return so_far
+    for pod in after.objects(Pod.kind) if len(victims) > 1 else ():
+        node, identity = pod.status.nominated_node_name, _owner_and_priority(pod)
+        ranks = [rank for *victim, _, rank in victims if tuple(victim) == identity] if node else []
+        if ranks and any(
+            on == node and priority < pod.spec.priority and rank > min(ranks)
+            for _, priority, on, rank in victims
+        ):
+            yield (
+                f"the preemption cascades: pod {key_of(pod)} preempts pods on node {node}, but is "
+                "itself the replacement of a preempted pod"
+            )
 
 
 @frozen

@@ -9,18 +9,17 @@ import pytest
 from attrs import evolve
 
 from tests.model.controllers.conftest import Driven, granted
+from wavetank.compat.invariant_calls import preemption_does_not_cascade, preemption_respects_pdbs
 from wavetank.invariants.evaluation import drain_generator
 from wavetank.invariants.reference.scheduler.preemption import (
     preemption_picks_lowest_cost_node,
     preemption_reserves_freed_capacity,
-    preemption_respects_pdbs,
     preemption_selects_lower_priority_victims_in_cache,
     preemption_victims_are_sufficient_and_minimal,
 )
 from wavetank.invariants.reference.scheduler.preemption_cascades import (
     Cascade,
     preemption_chain_bounded_by_priority_levels,
-    preemption_does_not_cascade,
 )
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
