@@ -136,7 +136,7 @@ def day(share: int, seconds: int) -> Figures:
     config = KubeConfig(
         nodes=tuple(map(node, range(nodes))),
         objects=tuple(obj for number in range(services) for obj in service(number)),
-        wishes=rollouts,
+        max_user_operations=rollouts,
         watch_window=4 * nodes,
     )
     run = Run(layer, config, Checker.of(layer, safety))

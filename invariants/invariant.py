@@ -122,7 +122,7 @@ class InvariantViolation(AssertionError):
 class Invariant:
     """The declaration of an invariant: its function and the metadata shown in reports.
 
-    - ``component``: the component of the state that it receives (see ``model.world.Component``).
+    - ``component``: the component of the state that it receives (see :class:`Component`).
     - ``source``: where the rule is documented (paper section, documentation page, issue), or "".
     - ``reads``: selects the function's input from the component. The invariant is not re-evaluated
       while the input is the same object.
@@ -404,7 +404,7 @@ def always(
 
     ``check(part)`` yields a message for each violation, or fails an ``assert``. ``component`` says
     what it receives: a ``ControlPlane`` for ``"kube"`` and ``"network"``, a ``RaftGroup`` for
-    ``"raft"``, an ``EtcdWorld`` for ``"etcd"`` and a ``FullWorld`` for ``"full"``. It is checked in
+    ``"raft"``, an ``EtcdState`` for ``"etcd"`` and a ``FullState`` for ``"full"``. It is checked in
     every model that has the component. The docstring, or else the name, describes it in reports.
 
     - ``within_seconds``: a deadline, in a Kubernetes model. The condition may be false, but never

@@ -22,7 +22,8 @@ _taken: set[str] = set()
 class Name(str):
     """A present name that also equals its ``former`` names, for programs that compare with one.
 
-    It hashes as the present name, so a set or a dict does not find it by a former one.
+    It hashes as the present name, so a set or a dict does not find it by a former one. They compare
+    hashes before values, and one object cannot have the hashes of two different strings.
     """
 
     former: tuple[str, ...] = ()

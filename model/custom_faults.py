@@ -46,7 +46,7 @@ def custom_fault_rule(rule: Rule[Any], layer: Model[Any]) -> Rule[Any]:
         if isinstance(done, Generator):
             done = _taken(layer, done, start)
         if not isinstance(done, Transition):
-            raise TypeError(f"step must return a Transition(world), not {type(done).__name__}")
+            raise TypeError(f"step must return a Transition(state), not {type(done).__name__}")
         faults = world.faults
         for name in lent:
             faults = faults.with_indirect(name, _AMPLE - done.world.faults.left.get(name, _AMPLE))

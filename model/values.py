@@ -46,7 +46,7 @@ def _frozen(cls: Any = None, /, **options: Any) -> Any:
         made = attrs.frozen(cls, **options)
     elif (fields := plain_fields(cls)) is not None:
         made = with_slots(cls, fields, caches_hash)
-        made.__repr__ = vars(cls).get("_short_repr", _repr)
+        made.__repr__ = vars(cls).get("_short_repr", fields_repr)
         _add_comparison(made, [each.name for each in fields if each.eq], caches_hash)
         _add_construction(made, fields)
         return made
@@ -56,7 +56,7 @@ def _frozen(cls: Any = None, /, **options: Any) -> Any:
         else:
             made = _frozen_without_methods(cls)
         _add_comparison(made, _compared_fields(made), caches_hash)
-        made.__repr__ = vars(cls).get("_short_repr", _repr)
+        made.__repr__ = vars(cls).get("_short_repr", fields_repr)
     is_own = "__init__" in vars(cls) or hasattr(made, CACHED_HASH) != bool(
         options.get("cache_hash")
     )
@@ -102,9 +102,10 @@ else:
     frozen = _frozen
 
 
-def _repr(self: Any) -> str:
+def fields_repr(self: Any) -> str:
+    """Return an instance of an attrs class as a call of its constructor."""
     shown = (
-        f"{each.name}={(repr if each.repr is True else each.repr)(getattr(self, each.name))}"
+        f"{each.alias}={(repr if each.repr is True else each.repr)(getattr(self, each.name))}"
         for each in attrs.fields(type(self))
         if each.repr is not False
     )
@@ -147,7 +148,7 @@ def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
         and not hasattr(cls, "__attrs_post_init__")
         and all(
             each.init
-            and (each.alias or each.name.lstrip("_")) == each.name
+            and not each.name.startswith("_")
             and not (each.kw_only or each.converter or each.validator)
             and not isinstance(each.default, attrs.Factory)  # type: ignore[arg-type]
             for each in fields
@@ -178,19 +179,21 @@ def _first_copy(cls: Any, fields: Sequence[Any], scope: dict[str, Any], instance
 def _constructor(cls: Any, fields: Sequence[Any], scope: dict[str, Any]) -> Any:
     caches_hash = hasattr(cls, CACHED_HASH)
     names = [each.name for each in fields]
+    parameters = [getattr(each, "alias", None) or each.name for each in fields]
     slots = [*names, CACHED_HASH] if caches_hash else names
     if len(slots) > _FEW_SLOTS:
         _add_writable_class(cls, scope)
         scope.update(_general=partial(_fill_slots, slots), _type=type)
-        init = _method(cls, _init_source, names, scope, caches_hash)
+        init = _method(cls, _init_source, names, scope, caches_hash, parameters=parameters)
     else:
         for number, name in enumerate(slots):
             scope[f"_store_{number}"] = getattr(cls, name).__set__
-        init = _method(cls, _short_init_source, names, scope, caches_hash)
+        init = _method(cls, _short_init_source, names, scope, caches_hash, parameters=parameters)
     # For introspection: the same signature, with the globals in which its annotations resolve.
     declared = FunctionType(init.__code__, getattr(sys.modules.get(cls.__module__), "__dict__", {}))
     declared.__module__ = cls.__module__
-    declared.__annotations__ = {f.name: f.type for f in fields if f.type} | {"return": None}
+    types = {name: each.type for name, each in zip(parameters, fields, strict=True) if each.type}
+    declared.__annotations__ = types | {"return": None}
     defaults = tuple([each.default for each in fields if each.default is not attrs.NOTHING])
     init.__defaults__ = declared.__defaults__ = defaults or None
     return update_wrapper(init, declared)
@@ -257,14 +260,20 @@ def _template(source: Callable[..., str], size: int, *options: bool) -> CodeType
 
 
 def _method(
-    cls: type, source: Callable[..., str], names: list[str], scope: dict[str, Any], *options: bool
+    cls: type,
+    source: Callable[..., str],
+    names: list[str],
+    scope: dict[str, Any],
+    *options: bool,
+    parameters: Sequence[str] = (),
 ) -> Any:
     """Return the template's function for these field names, with ``scope`` as its globals."""
     code = _template(source, len(names), *options)
     real = {f"_{n}": name for n, name in enumerate(names)}
+    local = real | {f"_{n}": name for n, name in enumerate(parameters)}
     code = code.replace(
         co_names=tuple([real.get(each, each) for each in code.co_names]),
-        co_varnames=tuple([real.get(each, each) for each in code.co_varnames]),
+        co_varnames=tuple([local.get(each, each) for each in code.co_varnames]),
         co_qualname=f"{cls.__qualname__}.{code.co_name}",
     )
     return FunctionType(code, scope)

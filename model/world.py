@@ -1,6 +1,6 @@
 """The interface that every model implements: state, action, rule, schedule and step.
 
-A *state* (``world`` in the code) is one frozen value that holds everything in the modelled system:
+A *state* is one frozen value that holds everything in the modelled system:
 in memory, on disk and on the network. An *action* is a small frozen value that makes one
 nondeterministic choice (deliver this message, crash that member). A *rule* defines one kind of
 action: its possible values, when it is enabled and its effect. A *schedule* defines a compound
@@ -25,7 +25,7 @@ from wavetank.model.action import Action as Action
 from wavetank.model.action import Observation as Observation
 from wavetank.model.domains import drawn
 from wavetank.model.evolve import evolve
-from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.model.keyword_aliases import keyword_aliases, renamed_fields
 from wavetank.model.renaming import Symmetry
 from wavetank.model.values import frozen
 
@@ -45,11 +45,12 @@ class NotEnabled(Exception):
         self.why = why
 
 
+@renamed_fields
 @frozen
 class Transition(Generic[W]):
-    """A step's result: the new ``state`` (or ``world``) and what was ``observed``, in order."""
+    """A step's result: the new ``state`` and what was ``observed``, in order."""
 
-    world: W
+    world: W = field(alias="state")
     observed: tuple[Observation, ...] = ()
 
     @property
@@ -65,11 +66,11 @@ NOT_ALLOWED = "this configuration does not allow the action"
 """The reason given for an action that its rule's ``allowed`` excludes."""
 
 
-def _no_domains(world: Any) -> tuple[Sequence[Any], ...]:
+def _no_domains(state: Any) -> tuple[Sequence[Any], ...]:
     return ()
 
 
-def _always(world: Any, action: Any) -> None:
+def _always(state: Any, action: Any) -> None:
     return None
 
 
@@ -80,9 +81,9 @@ def _guard(row: Any) -> Callable[[Any, Any], str | None]:
     if allowed is None:
         return own
 
-    def why_not(world: Any, action: Any) -> str | None:
-        reason = own(world, action)
-        return reason if reason is not None or allowed(world) else NOT_ALLOWED
+    def why_not(state: Any, action: Any) -> str | None:
+        reason = own(state, action)
+        return reason if reason is not None or allowed(state) else NOT_ALLOWED
 
     return why_not
 
@@ -98,27 +99,31 @@ class _Row(Generic[W]):
     why_not: Callable[[W, Any], str | None]
     name: str
 
-    def allowed(self, world: W) -> bool:
-        """Return whether this kind of action can ever be enabled in a run from ``world``."""
-        return self.may is None or self.may(world)
+    @keyword_aliases(world="state")
+    def allowed(self, state: W) -> bool:
+        """Return whether this kind of action can ever be enabled in a run from ``state``."""
+        return self.may is None or self.may(state)
 
-    def enabled(self, world: W) -> Iterator[Action]:
+    @keyword_aliases(world="state")
+    def enabled(self, state: W) -> Iterator[Action]:
         """Yield the enabled actions of this kind, in domain order."""
-        for action in self.possible(world):
-            if self.why_not(world, action) is None:
+        for action in self.possible(state):
+            if self.why_not(state, action) is None:
                 yield action
 
-    def possible(self, world: W) -> Iterable[Action]:
+    @keyword_aliases(world="state")
+    def possible(self, state: W) -> Iterable[Action]:
         """Return a superset of the enabled actions, in domain order, without checking the guard."""
-        actions = None if self.candidates is None else self.candidates(world)
-        return starmap(self.action, product(*self.domains(world))) if actions is None else actions
+        actions = None if self.candidates is None else self.candidates(state)
+        return starmap(self.action, product(*self.domains(state))) if actions is None else actions
 
-    def pick(self, world: W, draws: Sequence[int]) -> Action | None:
+    @keyword_aliases(world="state")
+    def pick(self, state: W, draws: Sequence[int]) -> Action | None:
         """Return the action that ``draws`` (one small integer per field) selects, enabled or not.
 
         Return None if a domain is empty. Zero selects the first, simplest value.
         """
-        chosen = drawn(self.domains(world), draws)
+        chosen = drawn(self.domains(state), draws)
         return None if chosen is None else self.action(*chosen)
 
     def _lifted(
@@ -158,18 +163,18 @@ class Rule(_Row[W]):
     """The definition of one kind of action.
 
     - ``action``: the action class.
-    - ``step(world, action)``: the transition. Called only for enabled actions, and total on them.
-    - ``domains(world)``: the values to try for each field of the action, in order. A domain is
+    - ``step(state, action)``: the transition. Called only for enabled actions, and total on them.
+    - ``domains(state)``: the values to try for each field of the action, in order. A domain is
       append-only (members of the configuration, names in creation order) and never depends on what
       is enabled or in flight. An index into it thus keeps its meaning when shrinking removes
       another action from a trace. Short-lived values (work queue keys) are names from an open
       domain (``domains.py``); ``candidates`` then lists each existing one once.
-    - ``why_not(world, action)``: None if the action is enabled, otherwise the reason.
+    - ``why_not(state, action)``: None if the action is enabled, otherwise the reason.
     - ``weight``: the relative frequency with which random drivers choose this kind.
     - ``fault``: the name of the fault budget that it consumes, or None for normal operation.
-    - ``candidates(world)``: a superset of the enabled actions, in domain order, which avoids
+    - ``candidates(state)``: a superset of the enabled actions, in domain order, which avoids
       checking every combination. If it is None or returns None, all combinations are checked.
-    - ``allowed(world)``: whether the action can ever be enabled in a run from this state. If not,
+    - ``allowed(state)``: whether the action can ever be enabled in a run from this state. If not,
       it is never enabled, and drivers skip it.
     - ``name``: its name in traces and on the command line, unique within a model. Defaults to the
       action's kind.
@@ -216,7 +221,7 @@ class Rule(_Row[W]):
 class Schedule(_Row[W]):
     """A compound action that expands to many small steps, such as a process catching up.
 
-    ``steps(world, action)`` is a generator. It yields the next action, which must be enabled and
+    ``steps(state, action)`` is a generator. It yields the next action, which must be enabled and
     may belong to another schedule, and is sent the resulting state. Invariants are checked after
     each small step, a trace stores only the compound action, and exhaustive search skips schedules.
     ``sure`` means that it yields only actions that it has just found enabled, so they are not
@@ -269,23 +274,23 @@ Row: TypeAlias = Rule[W] | Schedule[W]
 class Component(Generic[W]):
     """A part of a model's state that has its own invariants, such as ``raft`` within ``etcd``.
 
-    ``name`` is the name that invariants refer to, and ``of(world)`` extracts the part.
+    ``name`` is the name that invariants refer to, and ``of(state)`` extracts the part.
     """
 
     name: str
     of: Callable[[W], Any]
 
 
-def _by_action(layer: Any) -> Mapping[type[Action], Row[Any]]:
+def _by_action(model: Any) -> Mapping[type[Action], Row[Any]]:
     rows: dict[type[Action], Row[Any]] = {}
     names: dict[str, type[Action]] = {}
-    for row in layer.rules:
+    for row in model.rules:
         if row.action in rows:
-            raise ValueError(f"the {layer.name} model has two rules for {row.action.__name__}")
+            raise ValueError(f"the {model.name} model has two rules for {row.action.__name__}")
         other = names.setdefault(row.name, row.action)
         if other is not row.action:
             raise ValueError(
-                f"the {layer.name} model has two action types named {row.name!r}, in "
+                f"the {model.name} model has two action types named {row.name!r}, in "
                 f"{other.__module__} and in {row.action.__module__}; rename one with Rule(..., "
                 "name=...) or lift(..., prefix=...)"
             )
@@ -297,7 +302,7 @@ SMALL_STEPS_MOST = 100_000
 """Maximum number of small steps in one schedule; beyond it, the schedule counts as endless."""
 
 
-@keyword_aliases(recovery="calm")
+@renamed_fields
 @frozen
 class Model(Generic[W]):
     """A model that the simulator can run.
@@ -307,9 +312,9 @@ class Model(Generic[W]):
     - ``start(config)``: the initial state.
     - ``rules``: the rules and schedules. Duplicate names raise ``ValueError``.
     - ``components``: the parts of the state that invariants check.
-    - ``recovery(state)``, or ``calm``: one fair round of the recovery phase, as actions to try in
+    - ``recovery(state)``: one fair round of the recovery phase, as actions to try in
       order, skipping disabled ones. It heals faults and runs each clock, link, disk and controller.
-    - ``shape(world)``: the part of the state that determines how those rounds continue. If it
+    - ``shape(state)``: the part of the state that determines how those rounds continue. If it
       repeats between rounds, they cycle forever.
     - ``alike(one, two)``: whether that cycle is certain, given a state and a later one of the same
       shape.
@@ -322,8 +327,8 @@ class Model(Generic[W]):
     start: Callable[[Any], W]
     rules: tuple[Row[W], ...]
     components: tuple[Component[W], ...]
-    calm: Callable[[W], tuple[Action, ...]]
-    shape: Callable[[Any], Hashable] = lambda world: world
+    calm: Callable[[W], tuple[Action, ...]] = field(alias="recovery")
+    shape: Callable[[Any], Hashable] = lambda state: state
     alike: Callable[[W, W], bool] = lambda one, two: True
     parts: tuple[str, ...] = ()
     symmetries: tuple[Symmetry, ...] = ()
@@ -345,20 +350,23 @@ class Model(Generic[W]):
         row = self._by_action.get(type(action))
         return type(action).kind() if row is None else row.name
 
-    def enabled(self, world: W) -> Iterator[Action]:
+    @keyword_aliases(world="state")
+    def enabled(self, state: W) -> Iterator[Action]:
         """Yield every enabled action, in rule order."""
         for rule in self.rules:
-            yield from rule.enabled(world)
+            yield from rule.enabled(state)
 
-    def why_not(self, world: W, action: Action) -> str | None:
-        """Return None if ``action`` is enabled in ``world``, otherwise the reason."""
+    @keyword_aliases(world="state")
+    def why_not(self, state: W, action: Action) -> str | None:
+        """Return None if ``action`` is enabled in ``state``, otherwise the reason."""
         rule = self._by_action.get(type(action))
         if rule is None:
             return f"the {self.name} model has no action {type(action).kind()!r}"
-        return rule.why_not(world, action)
+        return rule.why_not(state, action)
 
+    @keyword_aliases(world="state")
     def transitions(
-        self, world: W, action: Action, *, is_enabled: bool = False
+        self, state: W, action: Action, *, is_enabled: bool = False
     ) -> Iterator[tuple[Action, Transition[W]]]:
         """Yield each small step of ``action`` with its transition; a rule has exactly one.
 
@@ -366,52 +374,53 @@ class Model(Generic[W]):
         is not (a bug in the schedule). ``is_enabled`` skips the check of the action itself.
         """
         row = self._by_action.get(type(action))
-        why = None if is_enabled else self.why_not(world, action)
+        why = None if is_enabled else self.why_not(state, action)
         if why is not None or row is None:
             raise NotEnabled(action, why or "no such action")
         if isinstance(row, Rule):
-            yield action, row.step(world, action)
+            yield action, row.step(state, action)
             return
-        steps = row.steps(world, action)
+        steps = row.steps(state, action)
         small = next(steps, None)
         count = 0
         while small is not None:
             inner = self._by_action.get(type(small))
-            if isinstance(inner, Rule) and (row.sure or inner.why_not(world, small) is None):
-                done = inner.step(world, small)  # avoids a nested generator
+            if isinstance(inner, Rule) and (row.sure or inner.why_not(state, small) is None):
+                done = inner.step(state, small)  # avoids a nested generator
                 yield small, done
-                world = done.world
+                state = done.world
                 count += 1
             else:
-                for each in self.transitions(world, small):
+                for each in self.transitions(state, small):
                     yield each
-                    world = each[1].world
+                    state = each[1].world
                     count += 1
             if count > SMALL_STEPS_MOST:
                 raise RuntimeError(
                     f"{action.sentence()}: expands to more than {SMALL_STEPS_MOST} primitive steps"
                 )
             try:
-                small = steps.send(world)
+                small = steps.send(state)
             except StopIteration:
                 return
 
-    def step(self, world: W, action: Action) -> Transition[W]:
+    @keyword_aliases(world="state")
+    def step(self, state: W, action: Action) -> Transition[W]:
         """Return the transition for ``action``, running a schedule to completion.
 
         Raises :class:`NotEnabled` with the reason if the action is not enabled.
         """
         row = self._by_action.get(type(action))
         if isinstance(row, Rule):
-            why = row.why_not(world, action)
+            why = row.why_not(state, action)
             if why is not None:
                 raise NotEnabled(action, why)
-            return row.step(world, action)
+            return row.step(state, action)
         observed: list[Observation] = []
-        for _, transition in self.transitions(world, action):
-            world = transition.world
+        for _, transition in self.transitions(state, action):
+            state = transition.world
             observed.extend(transition.observed)
-        return Transition(world, tuple(observed))
+        return Transition(state, tuple(observed))
 
     def with_rules(self, *rules: Row[W]) -> Model[W]:
         """Return the model with additional rules, such as a custom fault.

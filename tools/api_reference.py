@@ -48,9 +48,9 @@ LEADER_QUERIES = ("leader", "leaders")
 CONTROLLER_QUERIES = ("controller_leader", "controller_leaders")
 METHODS = {
     "ControlPlane": (*CONTROLLER_QUERIES, "object", "machine"),
-    "FullWorld": ("etcd", *LEADER_QUERIES, *CONTROLLER_QUERIES),
+    "FullState": ("etcd", *LEADER_QUERIES, *CONTROLLER_QUERIES),
     "RaftGroup": (*LEADER_QUERIES, "node"),
-    "EtcdWorld": (*LEADER_QUERIES, "server"),
+    "EtcdState": (*LEADER_QUERIES, "server"),
     "View": ("get", "resource_version", "update", "update_status", "delete"),
     "FrozenMap": ("set", "update", "discard"),
 }

@@ -38,7 +38,7 @@ WORKLOAD_DEPENDENTS = {
 
 
 class Queries:
-    """The queries that ``ControlPlane``, ``FullWorld`` and ``View`` have in common.
+    """The queries that ``ControlPlane``, ``FullState`` and ``View`` have in common.
 
     A kind is a class (``Pod``), a ``CustomKind`` or a name (``"Pod"``, ``"Website.example.com"``).
     An object's name is ``"web"``, or ``"shop/web"`` with its namespace. Results are sorted by

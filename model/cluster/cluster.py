@@ -45,6 +45,7 @@ from wavetank.model.etcd.requests import KeyValue, prefixed
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.listening import is_serving
 from wavetank.model.machines.machine import Machine
@@ -53,9 +54,9 @@ from wavetank.model.sorts import Count, Moment, NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:
-    from wavetank.model.etcd.cluster import EtcdWorld
+    from wavetank.model.etcd.cluster import EtcdState
 else:
-    EtcdWorld = Any  # Raft is slow to import, and the atomic store does not need it
+    EtcdState = Any  # Raft is slow to import, and the atomic store does not need it
 
 KUBECTL = ProcessName("kubectl")
 """The process that performs user operations."""
@@ -147,6 +148,7 @@ class Sent:
     request: Request
 
 
+@renamed_fields
 @frozen
 class ControlPlane(ClusterQueries):
     """The complete state of the ``kube`` and ``network`` models. Queries read the objects in etcd.
@@ -165,7 +167,7 @@ class ControlPlane(ClusterQueries):
     - ``mint``: the generator state for UIDs and names.
     - ``clock``: the time on the API servers' clocks, in seconds.
     - ``cut``: the nodes partitioned from the API servers, sorted.
-    - ``wishes``: the number of user operations still allowed.
+    - ``user_operations_left``: the number of user operations still allowed.
     - ``faults``: the faults that can still be injected.
     - ``etcd``: the replicated etcd, or None with the atomic store.
     - ``applied``: with a replicated etcd, the index of the last log entry included in ``store``.
@@ -189,9 +191,9 @@ class ControlPlane(ClusterQueries):
     mint: Mint = Mint()
     clock: Moment = 0
     cut: tuple[NodeName, ...] = ()
-    wishes: int = 0
+    wishes: int = field(default=0, alias="user_operations_left")
     faults: Faults = Faults()
-    etcd: EtcdWorld | None = None
+    etcd: EtcdState | None = None
     applied: Count = 0
     sent: FrozenMap[str, Sent] = FrozenMap()
     stalled: tuple[str, ...] = ()
@@ -200,6 +202,11 @@ class ControlPlane(ClusterQueries):
     def _short_repr(self) -> str:
         """Stand in for ``repr``, which pytest calls for every failed ``assert`` on a state."""
         return f"<ControlPlane at {self.clock} s, with {len(self.store.keys)} objects>"
+
+    @property
+    def user_operations_left(self) -> int:
+        """The number of user operations still allowed."""
+        return self.wishes
 
     def now(self, process: Process) -> int:
         """Return the time on the process's own clock, in seconds."""

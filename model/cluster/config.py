@@ -33,7 +33,7 @@ from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch, one_of
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import by_budget
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.values import frozen
@@ -113,13 +113,7 @@ def _is_release(config: Any, attribute: Any, text: str) -> None:
         raise ValueError(f"{attribute.name}: expected one of {', '.join(RELEASES)}")
 
 
-with_user_operation_keywords = keyword_aliases(
-    max_user_operations="wishes", rare_user_operations="rare_wishes"
-)
-"""Decorates ``KubeConfig`` and its subclasses, each of which has its own constructor."""
-
-
-@with_user_operation_keywords
+@renamed_fields
 @frozen
 class KubeConfig:
     """Configuration of the ``kube`` model.
@@ -131,7 +125,7 @@ class KubeConfig:
     - ``images``: the images that users roll Deployments out to.
     - ``bad_images``: images whose containers never become ready.
     - ``scales``: the replica counts that users choose from.
-    - ``max_user_operations``, or ``wishes``: maximum number of user operations per run.
+    - ``max_user_operations``: maximum number of user operations per run.
     - ``faults``: maximum count of each fault, by name.
     - ``controllers``: the names of the controllers to run; empty means all that the model has.
     - ``api_servers``: number of API servers, 1 to 3.
@@ -154,7 +148,7 @@ class KubeConfig:
       for each address in addition to the range, as since 1.33. The others are one release behind.
     - ``schedulers``: up to three schedulers, each in its own process. Empty means one with the
       default profile, which does not spread pods by Service or controller.
-    - ``rare_user_operations``, or ``rare_wishes``: enables those in ``cluster/rare_wishes.py``.
+    - ``rare_user_operations``: enables the less common ones, such as rollbacks and node taints.
     - ``taints``: the taints that those operations add to a node, all at once.
     - ``behaviours``: scripted container behaviour, by image. For other images the drivers choose.
     - ``missing_images``: images that cannot be pulled.
@@ -177,7 +171,7 @@ class KubeConfig:
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other
       fields select them. ``kubelet`` records that the cluster has no simulated nodes.
     - ``complete``: the cluster behaves like a real one whatever its initial objects are. Only the
-      served models support this, and ``worlds/served_cluster.py`` sets it. The next three fields
+      served models support this, and ``serve`` sets it. The next three fields
       apply only to such a cluster.
     - ``feature_gates``: the gates that differ from the defaults of ``release``.
     - ``disabled_admission_plugins``: as in ``--disable-admission-plugins``.
@@ -195,7 +189,7 @@ class KubeConfig:
     images: tuple[str, ...] = ("web:2", "web:bad", "web:1")
     bad_images: tuple[str, ...] = ("web:bad",)
     scales: tuple[int, ...] = (1, 2, 4, 5, 0)
-    wishes: int = 4
+    wishes: int = field(default=4, alias="max_user_operations")
     faults: FrozenMap[str, int] = field(default=DEFAULT_FAULTS, converter=by_budget)
     controllers: tuple[str, ...] = ()
     api_servers: int = field(default=1, validator=[ge(1), le(3)])
@@ -210,7 +204,7 @@ class KubeConfig:
     gives_addresses: bool = False
     upgraded_api_servers: tuple[str, ...] = ()
     schedulers: tuple[SchedulerConfig, ...] = field(default=(), validator=max_len(3))
-    rare_wishes: bool = False
+    rare_wishes: bool = field(default=False, alias="rare_user_operations")
     behaviours: FrozenMap[str, Behaviour] = FrozenMap()
     missing_images: tuple[str, ...] = ()
     granted: tuple[str, ...] = ()

@@ -89,7 +89,7 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
         pods=tuple(key_of(obj) for obj in config.objects if isinstance(obj, Pod)),
         mint=mint,
         clock=begins,
-        wishes=config.wishes,
+        user_operations_left=config.wishes,
         faults=Faults(config.faults),
     )
     kinds = {obj.kind for obj in (*config.objects, *config.edits)}

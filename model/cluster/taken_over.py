@@ -100,7 +100,7 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
         pods=tuple(listed(Pod.kind)),
         mint=Mint(len(keys)),
         clock=now,
-        wishes=config.wishes,
+        user_operations_left=config.wishes,
         faults=Faults(config.faults),
     )
     counted = (*served.some(PodDisruptionBudget.kind), *served.some("ResourceQuota"))

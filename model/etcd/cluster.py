@@ -120,11 +120,11 @@ class EtcdWorld:
         """Return the id of the current leader, or None; see ``RaftGroup.leader``."""
         return self.group.leader()
 
-    def with_server(self, server_id: MemberId, server: Server) -> EtcdWorld:
+    def with_server(self, server_id: MemberId, server: Server) -> EtcdState:
         """Return the state with one running server replaced."""
         return evolve(self, group=hosting(self.group, server))
 
-    def with_client(self, name: str, client: Client) -> EtcdWorld:
+    def with_client(self, name: str, client: Client) -> EtcdState:
         """Return the state with one client replaced."""
         return evolve(self, clients=self.clients.set(name, client))
 
@@ -140,7 +140,7 @@ class EtcdWorld:
         """Stop waiting for the response to a call."""
         return give_up(self, name, call_id)
 
-    def take_answer(self, name: str, call_id: str) -> tuple[EtcdWorld, Reply]:
+    def take_answer(self, name: str, call_id: str) -> tuple[EtcdState, Reply]:
         """Remove and return a response that has arrived."""
         client, reply = taken(self.client(name), call_id)
         return self.with_client(name, client), reply
@@ -167,7 +167,7 @@ class EtcdWorld:
         opened = WatchOpened(name, server, prefix, after, watch_id, filters)
         return Transition(evolve(world, watched=world.watched + 1), (opened,))
 
-    def close_watch(self, name: str, watch_id: str) -> EtcdWorld:
+    def close_watch(self, name: str, watch_id: str) -> EtcdState:
         """Close a watch, discarding any responses on its stream."""
         world, client = self._without_watch(name, watch_id), self.client(name)
         if watch_id not in client.watches:
@@ -218,12 +218,12 @@ class EtcdWorld:
         watch = server.watches.get((name, watch_id))
         return None if watch is None else (server, watch)
 
-    def with_watch(self, server: Server, name: str, watch_id: str, watch: Watch) -> EtcdWorld:
+    def with_watch(self, server: Server, name: str, watch_id: str, watch: Watch) -> EtcdState:
         """Return the state with one watch on ``server`` replaced."""
         watches = server.watches.set((name, watch_id), watch)
         return self.with_server(server.id, evolve(server, watches=watches))
 
-    def _without_watch(self, name: str, watch_id: str) -> EtcdWorld:
+    def _without_watch(self, name: str, watch_id: str) -> EtcdState:
         found = self.watch_of(name, watch_id)
         if found is None:
             return self
@@ -231,7 +231,7 @@ class EtcdWorld:
         watches = server.watches.discard((name, watch_id))
         return self.with_server(server.id, evolve(server, watches=watches))
 
-    def _subscribed(self, name: str, watch_id: str, known: Subscription) -> EtcdWorld:
+    def _subscribed(self, name: str, watch_id: str, known: Subscription) -> EtcdState:
         client = self.client(name)
         watches = client.watches.set(watch_id, known)
         return self.with_client(name, evolve(client, watches=watches))
@@ -240,7 +240,7 @@ class EtcdWorld:
 _NOBODY = Client()
 
 
-def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdWorld:
+def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdState:
     """Return a new cluster with all servers up and all clients idle.
 
     Every server's disk starts with ``store`` (default: empty), as if all members had been restored
@@ -283,7 +283,7 @@ def _knowing_who_leads(server: Server, node: Node, config: ServerConfig) -> Serv
 
 def _with_answers(
     world: EtcdWorld, server_id: MemberId, server: Any, seen: list[Observation]
-) -> EtcdWorld:
+) -> EtcdState:
     """Deliver a server's responses to the clients that are still waiting for them."""
     for call, reply in server.answers:
         client = world.client(call.client)
@@ -326,7 +326,7 @@ def cannot_commit_backend(world: EtcdWorld, server_id: MemberId) -> str | None:
     return None
 
 
-def commit_backend(world: EtcdWorld, server_id: MemberId) -> EtcdWorld:
+def commit_backend(world: EtcdWorld, server_id: MemberId) -> EtcdState:
     """Commit the server's backend, persisting the applied state with its consistent index."""
     server, node = world.server(server_id), world.group.running(server_id)
     assert server is not None

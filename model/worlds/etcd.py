@@ -7,7 +7,7 @@ from collections.abc import Hashable, Iterator
 from wavetank.model.etcd.actions import RULES, chores
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client_actions import GiveUp, oldest_call
-from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld, react, start_etcd
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, react, start_etcd
 from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.stories import STORIES
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
@@ -26,19 +26,19 @@ from wavetank.model.worlds.raft import calm_raft
 OF_THE_TRANSPORT = (REPORT_UNREACHABLE, REPORT_SNAPSHOT)
 
 
-def _group(world: EtcdWorld) -> RaftGroup:
+def _group(world: EtcdState) -> RaftGroup:
     return world.group
 
 
-def _with_group(world: EtcdWorld, moved: Transition[RaftGroup]) -> Transition[EtcdWorld]:
+def _with_group(world: EtcdState, moved: Transition[RaftGroup]) -> Transition[EtcdState]:
     return react(world, moved)
 
 
-def _lifted(row: Row[RaftGroup]) -> Row[EtcdWorld]:
+def _lifted(row: Row[RaftGroup]) -> Row[EtcdState]:
     return row.lift(_group) if isinstance(row, Schedule) else row.lift(_group, _with_group)
 
 
-def lifted_raft_rules() -> tuple[Row[EtcdWorld], ...]:
+def lifted_raft_rules() -> tuple[Row[EtcdState], ...]:
     """Return the Raft group's own rules. In this model, its requests come from etcd clients.
 
     Raft log compaction gets a name prefix, to distinguish it from a client's compaction of the
@@ -50,7 +50,7 @@ def lifted_raft_rules() -> tuple[Row[EtcdWorld], ...]:
     )
 
 
-def calm_etcd(world: EtcdWorld) -> tuple[Action, ...]:
+def calm_etcd(world: EtcdState) -> tuple[Action, ...]:
     """Return one fair round: a Raft round, backend commits, then delivery of all watch events.
 
     A client whose watch died with its server reopens it on the first server. A client whose request
@@ -71,7 +71,7 @@ def calm_etcd(world: EtcdWorld) -> tuple[Action, ...]:
     return tuple(actions)
 
 
-def _may_be_answered(world: EtcdWorld, call: Call) -> bool:
+def _may_be_answered(world: EtcdState, call: Call) -> bool:
     """Return whether a response is still possible: a server awaits it and Raft has not lost it."""
     group = world.group
     members = newest_configuration(group).members()
@@ -110,12 +110,12 @@ def _is_asked(node: Node, context: str) -> bool:
     return pending or any(message.context == context for message in node.postponed_reads)
 
 
-def etcd_shape(world: EtcdWorld) -> Hashable:
+def etcd_shape(world: EtcdState) -> Hashable:
     """Return the state that determines future fair rounds: the group, its servers, the clients."""
     return (form_of(world.group), world.clients)
 
 
-ETCD: Model[EtcdWorld] = Model(
+ETCD: Model[EtcdState] = Model(
     name="etcd",
     config=EtcdConfig,
     start=start_etcd,
@@ -126,7 +126,7 @@ ETCD: Model[EtcdWorld] = Model(
         Component("watch", lambda world: world),
         Component("lease", lambda world: world),
     ),
-    calm=calm_etcd,
+    recovery=calm_etcd,
     shape=etcd_shape,
     symmetries=(of_members(_group), Symmetry("clients", str, lambda start: start.clients)),
 )

@@ -21,7 +21,7 @@ from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.symmetry import SYMMETRIES
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.etcd.actions import SERVER_RULES, chores
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.quiet import REPLICATE, REPLICATE_AROUND, Replicate, is_quiet
 from wavetank.model.etcd.snapshot_actions import HEAL_LATE
@@ -40,7 +40,7 @@ from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.full_form import form_of
 from wavetank.model.worlds.full_world import (
     FullConfig,
-    FullWorld,
+    FullState,
     start_full,
     with_etcd,
     with_group,
@@ -49,7 +49,7 @@ from wavetank.model.worlds.full_world import (
 from wavetank.model.worlds.kube import STOCK, cast_of
 from wavetank.model.worlds.raft import calm_raft
 
-Moved = Transition[FullWorld]
+Moved = Transition[FullState]
 
 WRITES_MOST = 24
 """The maximum number of writes in one :class:`WorkOff`."""
@@ -130,19 +130,19 @@ RAFT_WEIGHTS = {
 }
 
 
-def _group(world: FullWorld) -> RaftGroup:
+def _group(world: FullState) -> RaftGroup:
     return world.etcd.group
 
 
-def _etcd(world: FullWorld) -> EtcdWorld:
+def _etcd(world: FullState) -> EtcdState:
     return world.etcd
 
 
-def _plane(world: FullWorld) -> ControlPlane:
+def _plane(world: FullState) -> ControlPlane:
     return world.plane
 
 
-def etcd_rules() -> Iterator[Row[FullWorld]]:
+def etcd_rules() -> Iterator[Row[FullState]]:
     """Yield the rules of the Raft group, the etcd servers and their watches."""
     for rule in (*raft.CONSENSUS_RULES, COMPACT, REPORT_SNAPSHOT):
         weight = RAFT_WEIGHTS.get(rule.action, 1)
@@ -157,7 +157,7 @@ def etcd_rules() -> Iterator[Row[FullWorld]]:
     yield REPLICATE_AROUND.lift(_etcd)
 
 
-def _plane_moved(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
+def _plane_moved(world: FullState, moved: Transition[ControlPlane]) -> Moved:
     """Apply a control plane step, and abandon etcd requests that are no longer being handled."""
     before, after = world.plane, moved.world
     if after.servers is before.servers and after.etcd is before.etcd:
@@ -165,11 +165,11 @@ def _plane_moved(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
     return with_plane(world, hang_up(moved.world, moved.observed))
 
 
-def _lifted(row: Row[ControlPlane]) -> Row[FullWorld]:
+def _lifted(row: Row[ControlPlane]) -> Row[FullState]:
     return row.lift(_plane) if isinstance(row, Schedule) else row.lift(_plane, _plane_moved)
 
 
-def _worked_off(catch_up: Row[ControlPlane], world: FullWorld, action: WorkOff) -> Steps[FullWorld]:
+def _worked_off(catch_up: Row[ControlPlane], world: FullState, action: WorkOff) -> Steps[FullState]:
     """Alternate between running the process up to its next write and replicating that write."""
     name = action.process
     for _ in range(WRITES_MOST):
@@ -184,14 +184,14 @@ def _worked_off(catch_up: Row[ControlPlane], world: FullWorld, action: WorkOff) 
             return
 
 
-def _elected_first(world: FullWorld, action: ElectFirst) -> Steps[FullWorld]:
+def _elected_first(world: FullState, action: ElectFirst) -> Steps[FullState]:
     """Fire the member's election timer, then replicate until etcd is idle."""
     world = yield raft.TimeOut(action.member)
     if not is_quiet(world.etcd):
         yield Replicate()
 
 
-def _rebooted(world: FullWorld, action: Reboot) -> Steps[FullWorld]:
+def _rebooted(world: FullState, action: Reboot) -> Steps[FullState]:
     node, campaign = world.etcd.group.node(action.member), raft.TimeOut(action.member)
     yield raft.Crash(action.member, "nothing")
     world = yield raft.Restart(action.member)
@@ -229,26 +229,26 @@ OF_ETCD = Programs(
 """The programs that are waiting for etcd, and the requests that programs have abandoned."""
 
 
-def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
+def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
     """Return the rules that are specific to this model."""
 
-    def processes(world: FullWorld) -> tuple[tuple[str, ...]]:
+    def processes(world: FullState) -> tuple[tuple[str, ...]]:
         return (world.plane.names,)
 
-    def timed_out(world: FullWorld, action: TimeOutWrite) -> Moved:
+    def timed_out(world: FullState, action: TimeOutWrite) -> Moved:
         number = OF_ETCD.number(world.plane, action)
         assert number is not None
         return with_plane(world, time_out(world.plane, action.process, number))
 
     there = OF_ETCD.candidates(TimeOutWrite)
 
-    def why_not_elect(world: FullWorld, action: ElectFirst) -> str | None:
+    def why_not_elect(world: FullState, action: ElectFirst) -> str | None:
         group = world.etcd.group
         if group.network.queues or any(m.disk.written.term for m in group.members.values()):
             return "an election has already started"
         return TIME_OUT.why_not(group, raft.TimeOut(action.member))
 
-    def why_not_connect(world: FullWorld, action: ConnectApiServer) -> str | None:
+    def why_not_connect(world: FullState, action: ConnectApiServer) -> str | None:
         if world.etcd.server(action.member) is None:
             return f"member {action.member} is down"
         server = world.plane.servers[action.server]
@@ -299,7 +299,7 @@ def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
     )
 
 
-def calm_full(world: FullWorld) -> tuple[Action, ...]:
+def calm_full(world: FullState) -> tuple[Action, ...]:
     """Return one fair round: etcd's, timeouts of lost writes, then the control plane's.
 
     The control plane's writes go through etcd one at a time.
@@ -340,7 +340,7 @@ def full_layer(
     *,
     more: Iterable[Row[ControlPlane]] = (),
     begins: Moment = 0,
-) -> Model[FullWorld]:
+) -> Model[FullState]:
     """Build the ``full`` model with the ``stock`` controllers and ``extra`` ones, such as a user's.
 
     ``more``: additional control plane rules. ``begins``: the initial clock time. Raises
@@ -350,7 +350,7 @@ def full_layer(
     rules = (*plane_rules(cast), *more)
     catch_up = next(rule for rule in rules if rule.action is CatchUp)
 
-    def start(config: FullConfig) -> FullWorld:
+    def start(config: FullConfig) -> FullState:
         world = start_full(cast, config, begins)
         for _ in range(config.kube.warm_up):
             world = fair_round(layer, world)
@@ -371,7 +371,7 @@ def full_layer(
             Component("kube", _plane),
             Component("full", lambda world: world),
         ),
-        calm=calm_full,
+        recovery=calm_full,
         shape=form_of,
         alike=lambda one, two: go_on_alike(one.plane, two.plane),
         symmetries=(of_members(_group), *(each.lift(_plane) for each in SYMMETRIES)),
@@ -379,4 +379,4 @@ def full_layer(
     return layer
 
 
-FULL: Model[FullWorld] = full_layer()
+FULL: Model[FullState] = full_layer()

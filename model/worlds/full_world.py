@@ -16,7 +16,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.over_etcd import WATCH, connect_all, etcd_moved, etcd_of
 from wavetank.model.cluster.start import start_plane
-from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld, react, start_etcd
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, react, start_etcd
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -68,12 +68,12 @@ class FullWorld(ClusterQueries):
     plane: ControlPlane
 
     @property
-    def etcd(self) -> EtcdWorld:
+    def etcd(self) -> EtcdState:
         """The state of the underlying etcd."""
         return etcd_of(self.plane)
 
     def _short_repr(self) -> str:
-        return f"<FullWorld of {self.plane!r}>"
+        return f"<FullState of {self.plane!r}>"
 
     @property
     def clock(self) -> int:
@@ -134,7 +134,7 @@ def with_plane(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
     return Transition(FullWorld(world.config, moved.world), moved.observed)
 
 
-def with_etcd(world: FullWorld, moved: Transition[EtcdWorld]) -> Moved:
+def with_etcd(world: FullWorld, moved: Transition[EtcdState]) -> Moved:
     """Apply an etcd transition to the full state, delivering its responses to the API servers."""
     return with_plane(world, etcd_moved(world.plane, moved))
 

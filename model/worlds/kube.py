@@ -168,7 +168,7 @@ def kube_layer(
         start=start,
         rules=plane_rules(cast),
         components=(Component("kube", lambda plane: plane),),
-        calm=calm_round,
+        recovery=calm_round,
         shape=OutlinedForm(form_of, outline_of),
         alike=go_on_alike,
         parts=PARTS,

@@ -12,10 +12,11 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.calls import call_rule, has_policies
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.config import KubeConfig, with_user_operation_keywords
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.connections import connection_rules
 from wavetank.model.cluster.traffic import everybody_asks, traffic_rules
 from wavetank.model.evolve import evolve
+from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
@@ -24,7 +25,7 @@ from wavetank.model.world import Action, Component, Model
 from wavetank.model.worlds.kube import STOCK, kube_layer
 
 
-@with_user_operation_keywords
+@renamed_fields
 @frozen
 class NetworkConfig(KubeConfig):
     """The ``kube`` configuration, except that pods are already running when a run starts.
@@ -58,7 +59,7 @@ def network_layer(
         config=NetworkConfig,
         rules=(*layer.rules, *traffic_rules(), *connection_rules(), call_rule(has_policies)),
         components=(*layer.components, Component("network", lambda plane: plane)),
-        calm=_calm,
+        recovery=_calm,
     )
 
 

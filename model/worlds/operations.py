@@ -55,7 +55,7 @@ def operations_layer(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
         name="operations",
         start=start,
         shape=lambda plane: plane.clock,
-        calm=_calm_round,
+        recovery=_calm_round,
         components=(Component("operations", lambda plane: plane),),
     )
 

@@ -77,7 +77,7 @@ def traffic_layer(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
         rules=(*layer.rules, *traffic_rules(), call_rule()),
         shape=lambda plane: plane.clock,
         components=(Component("traffic", lambda plane: plane),),
-        calm=_calm,
+        recovery=_calm,
     )
 
 

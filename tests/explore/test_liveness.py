@@ -108,7 +108,7 @@ def found_in(doors: str, calm: tuple[Action, ...], *invariants: Invariant) -> An
 
 
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:
-    own = ("--with", str(ROOT / "examples/own_world.py"))
+    own = ("--with", str(ROOT / "examples/own_model.py"))
     assert wavetank("explore", "polite", "--liveness", "candidates=2", *own).returncode == 1
     (saved,) = tmp_path.rglob("polite-*.json")
     replayed = wavetank("replay", str(saved), *own).stdout

@@ -157,11 +157,11 @@ BROKEN = {
     "a step that returns no transition": (
         FAULT
         + "add_rule('raft', Rule(Sink, lambda world, action: world, lambda world: ((1, 2),)))\n",
-        r"mine.py:9: the rule for Sink: step must return a Transition\(world\), not RaftGroup",
+        r"mine.py:9: the rule for Sink: step must return a Transition\(state\), not RaftGroup",
     ),
     "domains that throw": (
         FAULT + "add_rule('raft', Rule(Sink, lambda w, a: Transition(w), lambda w: (w.membrs,)))\n",
-        r"mine.py:9: the rule for Sink: domains\(world\) raises AttributeError: .*membrs",
+        r"mine.py:9: the rule for Sink: domains\(state\) raises AttributeError: .*membrs",
     ),
     "an action that is no attrs class": (
         FAULT.replace("@frozen\n", "")

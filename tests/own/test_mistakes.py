@@ -89,11 +89,11 @@ add_rule('raft', {rule})
 RULES = {
     "no candidates": (
         "Rule(Sink, stay, both, candidates=lambda w: ())",
-        r"candidates\(world\) omits Sink\(member=1\); it must return every enabled action",
+        r"candidates\(state\) omits Sink\(member=1\); it must return every enabled action",
     ),
     "candidates of another kind": (
         "Rule(Sink, stay, both, candidates=lambda w: (1, 2))",
-        r"candidates\(world\) returns 1, which is not an instance of Sink",
+        r"candidates\(state\) returns 1, which is not an instance of Sink",
     ),
     "a set for a domain": (
         "Rule(Sink, stay, lambda w: ({1, 2},))",
@@ -101,7 +101,7 @@ RULES = {
     ),
     "a reason without words": (
         "Rule(Sink, stay, both, why_not=lambda w, a: True)",
-        r"why_not\(world, Sink\(member=1\)\) returns True; expected None if the action is enabled",
+        r"why_not\(state, Sink\(member=1\)\) returns True; expected None if the action is enabled",
     ),
     "a weight that is none": (
         "Rule(Sink, stay, both, weight='x')",
@@ -118,7 +118,7 @@ RULES = {
     ),
     "a schedule of no actions": (
         "Schedule(Sink, lambda w, a: (each for each in (5,)), both)",
-        r"steps\(world, Sink\(member=1\)\) must be a generator that yields actions, .* found 5",
+        r"steps\(state, Sink\(member=1\)\) must be a generator that yields actions, .* found 5",
     ),
     "a budget that nobody has": (
         "fault_rule('crahs', Sink, stay, both)",

@@ -80,7 +80,7 @@ BAD = {
     "unknown verdict": (_changed(verdict="bad"), "$.verdict: expected one of violated"),
     "unknown action": (
         _changed(actions=[{"do": "delivr", "source": 1, "target": 2}]),
-        "$.actions[0].do: the raft layer has no action 'delivr'; did you mean 'deliver'",
+        "$.actions[0].do: the raft model has no action 'delivr'; did you mean 'deliver'",
     ),
     "no action": (_changed(actions=["deliver"]), "$.actions[0]: expected an object"),
     "unknown action field": (

@@ -13,7 +13,7 @@ from attrs import field
 
 from wavetank.defects.source_edit import SourceEdit
 from wavetank.invariants.renamed import present_names
-from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.values import frozen
 
 
@@ -28,7 +28,7 @@ class Replacement:
     by: Callable[..., Any]
 
 
-@keyword_aliases(model="layer")
+@renamed_fields
 @frozen(kw_only=True)
 class Defect:
     """A historical bug, or a variation of one, that can be injected into the model.
@@ -37,7 +37,7 @@ class Defect:
     - ``name``: a readable name.
     - ``title``: one sentence that says what goes wrong.
     - ``source``: the paper section or issue.
-    - ``model``, or ``layer``: the smallest model that exhibits it.
+    - ``model``: the smallest model that exhibits it.
     - ``breaks``: the invariants that it may violate, the most informative first.
     - ``breaks_of_kubernetes``: the Kubernetes invariants that it may violate in ``full``, where the
       control plane runs on the faulty component.
@@ -53,7 +53,7 @@ class Defect:
     name: str
     title: str
     source: str
-    layer: str
+    layer: str = field(alias="model")
     breaks: tuple[str, ...] = field(converter=present_names)
     breaks_of_kubernetes: tuple[str, ...] = field(default=(), converter=present_names)
     replaces: tuple[Replacement, ...] = ()
@@ -69,7 +69,7 @@ class Defect:
         return self.layer
 
 
-@keyword_aliases(model="layer")
+@renamed_fields
 @frozen(kw_only=True)
 class Anomaly(Defect):
     """Behaviour of real Kubernetes or etcd today, which the unmodified model also exhibits.

@@ -39,6 +39,7 @@ from wavetank.drivers.scripted_machine import violation_of as violation_of
 from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
+from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.same import once
 from wavetank.model.world import Action, Model, Row
 from wavetank.runs.run import Run
@@ -76,7 +77,7 @@ def _step_cache_for(_test: object, _start: Run[Any]) -> StepCache:
     return StepCache()
 
 
-class LayerMachine(ScriptedMachine[Any]):
+class HuntMachine(ScriptedMachine[Any]):
     """Base class of the state machines; :func:`machine_for` adds a model and its rules."""
 
     layer: Model[Any]
@@ -186,7 +187,7 @@ def _enabled_actions(row: Row[Any]) -> st.SearchStrategy[Action]:
     )
 
 
-def _can_select_rules(machine: LayerMachine, data: object) -> bool:
+def _can_select_rules(machine: HuntMachine, data: object) -> bool:
     """Return whether Hypothesis has the private attributes that :class:`_NextStepStrategy` uses.
 
     Without them the machine uses Hypothesis's own rule selection, which is slower.
@@ -206,7 +207,7 @@ class _NextStepStrategy(st.SearchStrategy[Any]):
     all of them. That is slow here, because few rules are enabled at a time.
     """
 
-    def __init__(self, machine: LayerMachine) -> None:
+    def __init__(self, machine: HuntMachine) -> None:
         super().__init__()
         self._machine, self._usual = machine, machine._rules_strategy
         self._rules = {each.function.__name__: each for each in machine.rules}
@@ -237,48 +238,47 @@ class _NextStepStrategy(st.SearchStrategy[Any]):
 def _method_name(row: Row[Any]) -> str:
     """Return a valid method name for the rule. Hypothesis prints it as code, so no ``continue``."""
     name = row.name.replace(".", "_")
-    is_taken = (
-        iskeyword(name) or hasattr(LayerMachine, name) or name in get_annotations(LayerMachine)
-    )
+    is_taken = iskeyword(name) or hasattr(HuntMachine, name) or name in get_annotations(HuntMachine)
     return f"{name}_" if is_taken else name
 
 
 def _build_hypothesis_rule(number: int, layer_rule: Row[Any]) -> Any:
     """Return the Hypothesis rule for one kind of action."""
 
-    def is_enabled(self: LayerMachine) -> bool:
+    def is_enabled(self: HuntMachine) -> bool:
         return self.is_enabled(number)
 
-    def act(self: LayerMachine, action: Action) -> None:
+    def act(self: HuntMachine, action: Action) -> None:
         self.act(layer_rule, action)
 
     act.__name__ = act.__qualname__ = _method_name(layer_rule)
     return precondition(is_enabled)(rule(action=_enabled_actions(layer_rule))(act))
 
 
+@keyword_aliases(layer="model")
 def machine_for(
-    layer: Model[Any],
+    model: Model[Any],
     config: Any,
     invariants: Sequence[Invariant],
     *,
     corpus: str | Path | None = None,
     on_run: Callable[[Run[Any]], None] = lambda run: None,
-) -> type[LayerMachine]:
+) -> type[HuntMachine]:
     """Return the state machine class for a model; its ``TestCase`` is an ordinary Hypothesis test.
 
     Kinds of action that the configuration does not allow get no rule. ``corpus`` is a directory
     written by ``wavetank hunt --corpus``, from which the wavetank backend draws. ``on_run`` is
     called with each finished run.
     """
-    start = layer.start(config)
+    start = model.start(config)
     rules = {
         _method_name(layer_rule): _build_hypothesis_rule(number, layer_rule)
-        for number, layer_rule in enumerate(layer.rules)
+        for number, layer_rule in enumerate(model.rules)
         if layer_rule.allowed(start)
     }
     places = [
         (number, name)
-        for number, row in enumerate(layer.rules)
+        for number, row in enumerate(model.rules)
         if (name := _method_name(row)) in rules
         for _ in range(row.weight or 1)
     ]
@@ -286,19 +286,19 @@ def machine_for(
     body = {
         "places": tuple(places),
         **rules,
-        "layer": layer,
+        "layer": model,
         "layer_config": config,
         "corpus": None if corpus is None else Path(corpus),
         "on_run": staticmethod(on_run),
-        "checker": Checker.of(layer, invariants),
-        "__doc__": f"The {layer.name} model, driven by Hypothesis.",
+        "checker": Checker.of(model, invariants),
+        "__doc__": f"The {model.name} model, driven by Hypothesis.",
     }
-    machine: type[LayerMachine] = type(f"{layer.name.capitalize()}Machine", (LayerMachine,), body)
+    machine: type[HuntMachine] = type(f"{model.name.capitalize()}Machine", (HuntMachine,), body)
     return machine
 
 
 def run_machine(
-    machine: type[LayerMachine], wanted: settings | None = None, *, settings: Any = None
+    machine: type[HuntMachine], wanted: settings | None = None, *, settings: Any = None
 ) -> None:
     """Run a state machine as a test, outside pytest. ``settings`` is a deprecated ``wanted``."""
     if settings is not None:

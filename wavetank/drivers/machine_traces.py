@@ -85,7 +85,7 @@ def _build_trace(failure: Failure, defect: str | None) -> Trace:
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
     return Trace(
-        layer=run.layer.name,
+        model=run.layer.name,
         config=run.config,
         actions=actions,
         invariant=failure.name,

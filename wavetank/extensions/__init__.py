@@ -35,6 +35,7 @@ from wavetank.extensions.validation import (
 )
 from wavetank.invariants.invariant import LEVELS, Invariant, Kind, Level, declared_invariants
 from wavetank.invariants.renamed import present_name
+from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.program import NoProgram
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Model
@@ -295,15 +296,16 @@ def _import_file(path: Path) -> None:
     _module_names[path.resolve()] = name
 
 
-def invariants_for(layer: Model[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
+@keyword_aliases(layer="model")
+def invariants_for(model: Model[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
     """Return the built-in and user-defined invariants that apply to a model.
 
     An invariant that real systems violate because of an anomaly is included without its excuse if
     ``anomaly`` is that anomaly's ID. Otherwise it is included only if it has a trigger
     (``unless=``). None returns all invariants as declared.
     """
-    parts = [component.name for component in layer.components]
-    for module in invariants_of(layer.name):
+    parts = [component.name for component in model.components]
+    for module in invariants_of(model.name):
         importlib.import_module(module)
     declared = tuple(inv for inv in declared_invariants() if inv.component in parts)
     if anomaly is None:

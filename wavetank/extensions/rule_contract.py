@@ -44,7 +44,7 @@ def check_rule_contract(
     world = layer.start(layer.config())
     before: tuple[Any, ...] = ()
     for _ in range(STATES_TRIED):
-        domains = tried("domains(world)", partial(_domains, row, world))
+        domains = tried("domains(state)", partial(_domains, row, world))
         _check_domains(row, domains, before)
         enabled = tried("listing the enabled actions", partial(_first_enabled_actions, row, world))
         _check_enabled_actions(row, world, domains, enabled, tried)
@@ -108,7 +108,7 @@ def _check_enabled_actions(
     for action in enabled:
         if type(action) is not row.action:
             raise ContractViolation(
-                f"candidates(world) returns {action!r:.60}, which is not an instance of "
+                f"candidates(state) returns {action!r:.60}, which is not an instance of "
                 f"{_action_name(row)}"
             )
         call_user_code(
@@ -123,19 +123,19 @@ def _check_enabled_actions(
     possible = []
     for values in islice(product(*domains), MAX_COMBINATIONS):
         action = row.action(*values)
-        reason = call_user_code(f"why_not(world, {action})", partial(row.why_not, world, action))
+        reason = call_user_code(f"why_not(state, {action})", partial(row.why_not, world, action))
         if reason is None:
             possible.append(action)
         elif not isinstance(reason, str):
             raise ContractViolation(
-                f"why_not(world, {action}) returns {reason!r}; expected None if the action is "
+                f"why_not(state, {action}) returns {reason!r}; expected None if the action is "
                 "enabled, otherwise the reason as a string"
             )
     if possible[:MAX_ACTIONS_TRIED] != enabled:
         missing = next((each for each in possible if each not in enabled), None)
         problem = f"omits {missing}" if missing is not None else f"includes {enabled[-1]}"
         raise ContractViolation(
-            f"candidates(world) {problem}; it must return every enabled action, using only values "
+            f"candidates(state) {problem}; it must return every enabled action, using only values "
             "from the domains, in domain order"
         )
 
@@ -147,7 +147,7 @@ def _check_step(
     call_user_code: Callable[[str, Callable[[], Any]], Any],
 ) -> Any:
     """Return the state after ``action``, checking that the step is pure and deterministic."""
-    what = f"step(world, {action})"
+    what = f"step(state, {action})"
     digest_before = call_user_code("hashing the state", partial(_frozen_digest, world))
     digests = []
     for _ in range(2):
@@ -189,8 +189,8 @@ def _checked_transitions(
         )
         if not isinstance(steps, Generator) or not isinstance(small, Action | None):
             raise ContractViolation(
-                f"steps(world, {action}) must be a generator that yields actions, as in "
-                f"`world = yield Tick(1)`; found {small!r:.60}"
+                f"steps(state, {action}) must be a generator that yields actions, as in "
+                f"`state = yield Tick(1)`; found {small!r:.60}"
             )
         transitions = call_user_code(
             what, lambda: [done for _, done in layer.transitions(world, action)]
@@ -198,7 +198,7 @@ def _checked_transitions(
     for transition in transitions:
         if not isinstance(transition, Transition):
             raise ContractViolation(
-                f"step must return a Transition(world), not {type(transition).__name__}"
+                f"step must return a Transition(state), not {type(transition).__name__}"
             )
         observed = transition.observed
         if not isinstance(observed, tuple) or any(

@@ -125,11 +125,11 @@ def _exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
     _check_fault(layer, rule, f"{place}: {what}")
     world = layer.start(layer.config())
     names = [field.name for field in attrs.fields(rule.action)]  # type: ignore[arg-type]
-    domains = _call_user_code(place, f"{what}: domains(world)", lambda: tuple(rule.domains(world)))
+    domains = _call_user_code(place, f"{what}: domains(state)", lambda: tuple(rule.domains(world)))
     if len(domains) != len(names):
         raise BadInput(
             f"{place}: {what} has {len(domains)} domains, but the action has {len(names)} fields "
-            f"({', '.join(names) or 'none'}): pass domains=lambda world: (values, ...), with the "
+            f"({', '.join(names) or 'none'}): pass domains=lambda state: (values, ...), with the "
             "values to try for each field, in order"
         )
     try:
@@ -190,7 +190,7 @@ def check_controller(controller: Any, place: str) -> None:
 def check_layer(layer: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``layer`` is a model that the simulator can run."""
     if not isinstance(layer, Model):
-        raise BadInput(f"{place}: add_world: expected a Model, found {layer!r}")
+        raise BadInput(f"{place}: add_model: expected a Model, found {layer!r}")
     if not isinstance(layer.name, str) or not re.fullmatch(r"[\w-]+", layer.name):
         raise BadInput(
             f"{place}: invalid model name {layer.name!r}: use only letters, digits, - and _"
@@ -211,18 +211,18 @@ def check_layer(layer: Any, place: str) -> None:
     )
     for part in layer.components:
         _call_user_code(place, f"{what}: component {part.name!r}", partial(part.of, world))
-    _call_user_code(place, f"{what}: calm(world)", lambda: tuple(layer.calm(world)))
+    _call_user_code(place, f"{what}: recovery(state)", lambda: tuple(layer.calm(world)))
 
 
 def check_scene_and_invariants(scene: Any, invariants: Any, place: str) -> None:
-    """Raise ``BadInput`` unless ``scene`` and ``invariants`` are valid for ``add_world``."""
+    """Raise ``BadInput`` unless ``scene`` and ``invariants`` are valid for ``add_model``."""
     if not isinstance(scene, str) and not hasattr(scene, "cards"):
-        raise BadInput(f"{place}: add_world: scene must be a Scene or a module, not {scene!r:.60}")
+        raise BadInput(f"{place}: add_model: scene must be a Scene or a module, not {scene!r:.60}")
     if not isinstance(invariants, tuple):
-        raise BadInput(f"{place}: add_world: invariants must be a tuple of module names")
+        raise BadInput(f"{place}: add_model: invariants must be a tuple of module names")
     for module in (*invariants, *([scene] if scene and isinstance(scene, str) else [])):
         _call_user_code(
-            place, f"add_world: importing module {module!r}", partial(import_module, module)
+            place, f"add_model: importing module {module!r}", partial(import_module, module)
         )
 
 

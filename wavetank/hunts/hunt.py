@@ -35,6 +35,7 @@ from wavetank.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioTurns
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.model.keyword_aliases import keyword_aliases, renamed_fields
 from wavetank.model.values import frozen
 from wavetank.model.world import Model
 from wavetank.proofs.refinement import Tally, is_refinement, take_tally, tally_run
@@ -117,6 +118,7 @@ class HuntProgress:
     learned: Corpus | None = None
 
 
+@renamed_fields
 @frozen
 class HuntResult:
     """Statistics and findings of a hunt.
@@ -136,7 +138,7 @@ class HuntResult:
     - ``timelines``: what the systematic search covered, if the hunt had one.
     """
 
-    layer: str
+    layer: str = field(alias="model")
     seed: int
     budget: Budget
     defect: str | None
@@ -237,8 +239,9 @@ class HuntOptions:
     timelines: TimelineRuns | None = None
 
 
+@keyword_aliases(layer="model")
 def hunt(
-    layer: Model[Any],
+    model: Model[Any],
     config: Any,
     invariants: Sequence[Invariant],
     *,
@@ -258,14 +261,14 @@ def hunt(
     """
     options = ground or HuntOptions()
     with put_back(defect), hang_watchdog(), ExitStack() as stack:
-        search = _Hunt(layer, options, budget, seed, defect, on_progress)
+        search = _Hunt(model, options, budget, seed, defect, on_progress)
         if options.coverage:
-            search.probes = stack.enter_context(record_coverage(layer))
+            search.probes = stack.enter_context(record_coverage(model))
         if options.scenarios is not None:
             from wavetank.hunts.scenario_runs import ScenarioRuns
 
             search.scenarios = ScenarioRuns(options.scenarios, stack, search.probes)
-        return search.go(config, Checker.of(layer, invariants), findings_max, samples)
+        return search.go(config, Checker.of(model, invariants), findings_max, samples)
 
 
 class _Hunt:
@@ -340,7 +343,7 @@ class _Hunt:
         except KeyboardInterrupt:
             self.interrupted = True
         return HuntResult(
-            layer=self.layer.name,
+            model=self.layer.name,
             seed=self.seed,
             budget=self.budget,
             defect=None if self.defect is None else self.defect.id,

@@ -342,7 +342,7 @@ class _ResultMerger:
         first = parts[0].unreached if parts else ()
         fields = parts[0].unchanged if parts else ()
         return HuntResult(
-            layer=order.layer.name,
+            model=order.layer.name,
             seed=order.seed,
             budget=order.budget,
             defect=None if order.defect is None else order.defect.id,

@@ -81,7 +81,7 @@ def _honours_taints(manifests: Manifests) -> bool:
 
 
 @frozen
-class ManifestWorld:
+class ManifestModel:
     """A ``kube`` configuration built from manifests.
 
     ``made_up`` and ``left_out`` are messages about what was generated and what is not simulated.
@@ -92,7 +92,7 @@ class ManifestWorld:
     left_out: tuple[str, ...] = ()
 
 
-def load_manifest_model(paths: Sequence[str]) -> ManifestWorld:
+def load_manifest_model(paths: Sequence[str]) -> ManifestModel:
     """Read manifests and build their configuration.
 
     Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
@@ -105,7 +105,7 @@ def load_manifest_model(paths: Sequence[str]) -> ManifestWorld:
     unseen = list_skipped_workloads(manifests, SIMULATED_KINDS)
     unknown = sorted(f"{kind} ({number})" for kind, number in manifests.skipped.items())
     only = describe_unchecked_input(manifests)
-    return ManifestWorld(
+    return ManifestModel(
         config,
         made_up=(describe_generated_nodes(config.nodes),) if made_up else (),
         left_out=(

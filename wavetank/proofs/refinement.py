@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.proofs import REFINED_COMPONENTS
+from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Model
 from wavetank.support.errors import BadInput
@@ -58,11 +59,12 @@ def is_refinement(invariant: Invariant) -> bool:
     return invariant.check.__module__ == __name__
 
 
-def refinement_invariants(layer: Model[Any]) -> tuple[Invariant, ...]:
+@keyword_aliases(layer="model")
+def refinement_invariants(model: Model[Any]) -> tuple[Invariant, ...]:
     """Return the invariants that check a model against the proofs. Raises ``BadInput`` if none."""
-    names = refinement_names(layer)
+    names = refinement_names(model)
     if not names:
-        raise BadInput(f"no proof is tied to the {layer.name} model, so there is nothing to refine")
+        raise BadInput(f"no proof is tied to the {model.name} model, so there is nothing to refine")
     return tuple(map(refinement_invariant, names))
 
 

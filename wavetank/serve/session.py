@@ -359,7 +359,7 @@ class Session:
         """
         run = self.run
         trace = Trace(
-            layer=run.layer.name,
+            model=run.layer.name,
             config=run.config,
             actions=tuple(run.actions),
             invariant=EVERY_STEP_ENDS.name,

@@ -29,9 +29,9 @@ from wavetank.variants.restrictions import fault_named
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane  # noqa: F401
-    from wavetank.model.etcd.cluster import EtcdWorld  # noqa: F401
+    from wavetank.model.etcd.cluster import EtcdState  # noqa: F401
     from wavetank.model.raft.group.group import RaftGroup  # noqa: F401
-    from wavetank.model.worlds.full_world import FullWorld  # noqa: F401
+    from wavetank.model.worlds.full_world import FullState  # noqa: F401
 
 W = TypeVar("W")
 
@@ -58,8 +58,8 @@ class RaftMachine(ModelMachine["RaftGroup"]):
     default_examples = 100
 
 
-class EtcdMachine(ModelMachine["EtcdWorld"]):
-    """A replicated etcd with clients, watches and leases. ``state`` is an ``EtcdWorld``."""
+class EtcdMachine(ModelMachine["EtcdState"]):
+    """A replicated etcd with clients, watches and leases. ``state`` is an ``EtcdState``."""
 
     model = "etcd"
     default_examples = 50
@@ -261,8 +261,8 @@ class NetworkMachine(ClusterMachine["ControlPlane"]):
     default_examples = 30
 
 
-class FullMachine(ClusterMachine["FullWorld"]):
-    """``KubeMachine`` over a Raft-backed etcd. ``state`` is a ``FullWorld``."""
+class FullMachine(ClusterMachine["FullState"]):
+    """``KubeMachine`` over a Raft-backed etcd. ``state`` is a ``FullState``."""
 
     model = "full"
     default_examples = 15

@@ -44,7 +44,7 @@ def build_trace(
     verdict = "violated" if run.calm is None else run.calm.verdict
     needed = extensions_needed_by(run.layer.name, finding.invariant, run.actions)
     trace = Trace(
-        layer=run.layer.name,
+        model=run.layer.name,
         config=run.config,
         actions=tuple(run.actions),
         invariant=finding.invariant.name,

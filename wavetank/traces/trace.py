@@ -11,6 +11,7 @@ from typing import Any
 from attrs import field
 
 from wavetank.invariants.renamed import present_name
+from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
@@ -64,11 +65,12 @@ class MachineRecord:
     fair_time: bool = False
 
 
+@renamed_fields
 @frozen
 class Trace:
     """One run of a model from its initial state, and the violation that it shows.
 
-    - ``layer``, ``config``: the model's name and its configuration.
+    - ``model``, ``config``: the model's name and its configuration.
     - ``defect``: the ID of the injected defect, or None for the clean model.
     - ``actions``: the actions taken before the recovery phase, in order.
     - ``invariant``: the invariant that the last step violates. An ``eventually`` invariant is
@@ -89,7 +91,7 @@ class Trace:
       ``Pod default/web-1``.
     """
 
-    layer: str
+    layer: str = field(alias="model")
     config: Any
     actions: tuple[Action, ...]
     invariant: str

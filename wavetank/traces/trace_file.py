@@ -223,7 +223,7 @@ def _build_trace(
         if not is_applicable_to(defect, layer):
             raise BadInput(
                 f"{where}: $.defect: {defect.id} is a defect of {defect.layer}, which the "
-                f"{layer.name} world has no part of"
+                f"{layer.name} model has no part of"
             )
     actions, loop = (_parse_actions(parts, name, layer, where) for name in ("actions", "loop"))
     config = from_json_data(layer.config, parts["config"], where, "$.config")
@@ -231,9 +231,9 @@ def _build_trace(
     try:
         layer.start(config)
     except Exception as error:
-        raise BadInput(f"{where}: $.config: no world can be built from it: {error}") from None
+        raise BadInput(f"{where}: $.config: no state can be built from it: {error}") from None
     return Trace(
-        layer=parts["layer"],
+        model=parts["layer"],
         config=config,
         actions=actions,
         loop=loop,
@@ -278,7 +278,7 @@ def _parse_actions(
         kind = kinds.get(item["do"])
         if kind is None:
             raise BadInput(
-                f"{where}: {path}.do: the {layer.name} layer has no action "
+                f"{where}: {path}.do: the {layer.name} model has no action "
                 f"{item['do']!r}{did_you_mean(item['do'], kinds)}"
             )
         values = {key: value for key, value in item.items() if key != "do"}

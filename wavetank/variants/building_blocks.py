@@ -37,7 +37,7 @@ def minimal_config(
         objects=objects,
         images=(),
         scales=(),
-        wishes=1,
+        max_user_operations=1,
         faults=FrozenMap(faults),
         warm_up=4,
     )

@@ -99,8 +99,8 @@ def pdb_drains() -> KubeConfig:
     return KubeConfig(
         objects=(web_deployment(), _service(), _pdb("web", min_available=2)),
         edits=(_pdb("web", max_unavailable=1), _pdb("web", min_available="50%")),
-        wishes=8,
-        rare_wishes=True,
+        max_user_operations=8,
+        rare_user_operations=True,
         faults=FREQUENT_FAULTS,
     )
 
@@ -123,8 +123,8 @@ def name_reuse() -> KubeConfig:
         ),
         edits=(_with_spec(first, paused=True), _with_spec(web_deployment(3), paused=True)),
         flags=FrozenMap({"max-endpoints-per-slice": 2}),
-        wishes=12,
-        rare_wishes=True,
+        max_user_operations=12,
+        rare_user_operations=True,
         faults=FREQUENT_FAULTS,
     )
 
@@ -158,8 +158,8 @@ def taints() -> KubeConfig:
             _pod("log", 100, tolerations=tolerations[1:]),
         ),
         faults=FREQUENT_FAULTS.set("cut node", 4).set("crash node", 3).set("skew clock", 3),
-        wishes=6,
-        rare_wishes=True,
+        max_user_operations=6,
+        rare_user_operations=True,
     )
 
 
@@ -175,8 +175,8 @@ def pod_name_reuse() -> KubeConfig:
         objects=(_pod("db", 200, GIB), _pod("log", 500, GIB // 2), web_deployment(1), _service()),
         edits=(_pod("cache", 200, GIB), _pod("big", 1900, GIB), _pod("cron", 1500, node_name="n1")),
         flags=FrozenMap({"terminated-pod-gc-threshold": 1}),
-        wishes=12,
-        rare_wishes=True,
+        max_user_operations=12,
+        rare_user_operations=True,
         faults=FREQUENT_FAULTS,
     )
 
@@ -214,8 +214,8 @@ def statefulset_and_daemonset() -> KubeConfig:
             _service(),
         ),
         spare_nodes=(example_node("n4", "zone-a"),),
-        wishes=8,
-        rare_wishes=True,
+        max_user_operations=8,
+        rare_user_operations=True,
         faults=FREQUENT_FAULTS,
     )
 
@@ -233,7 +233,7 @@ def jobs() -> KubeConfig:
             batch_job(numbered, "numbered"),
             CronJob(ObjectMeta("tick"), tick),
         ),
-        wishes=6,
+        max_user_operations=6,
         faults=FREQUENT_FAULTS,
     )
 
@@ -253,8 +253,8 @@ def hpa_with_quota() -> KubeConfig:
             ResourceQuota(ObjectMeta("all"), Unread(quota_spec)),
             _service(),
         ),
-        wishes=8,
-        rare_wishes=True,
+        max_user_operations=8,
+        rare_user_operations=True,
         faults=FREQUENT_FAULTS,
         gives_addresses=True,
     )
@@ -277,7 +277,7 @@ def preemption() -> KubeConfig:
         ),
         images=("web:2", "web:1"),
         scales=(3, 5),
-        wishes=8,
+        max_user_operations=8,
         faults=FREQUENT_FAULTS,
         warm_up=4,
     )

@@ -49,7 +49,12 @@ def random_config(random: Random, subject: str = "") -> KubeConfig:
     for image, behaviour in fields.get("behaviours", {}).items():
         sizes = {name: behaviour[name] * MIB for name in _FIELDS_IN_MIB if name in behaviour}
         fields["behaviours"][image] = Behaviour(**_freeze_fields(behaviour | sizes))
-    return KubeConfig(wishes=8, rare_wishes=True, faults=FREQUENT_FAULTS, **_freeze_fields(fields))
+    return KubeConfig(
+        max_user_operations=8,
+        rare_user_operations=True,
+        faults=FREQUENT_FAULTS,
+        **_freeze_fields(fields),
+    )
 
 
 def _freeze_fields(fields: dict[str, Any]) -> dict[str, Any]:

@@ -108,7 +108,7 @@ def container_lifecycle() -> KubeConfig:
                 "fails:1": Behaviour(ends_after=4, exit_code=3),
             }
         ),
-        wishes=5,
+        max_user_operations=5,
         faults=FAULTS,
     )
 
@@ -165,7 +165,7 @@ def missing_pod_dependencies() -> KubeConfig:
         granted=("ConfigMap default/given",),
         missing_images=("web:missing",),
         static_pods=(_pod("proxy", {"name": "proxy", "image": "proxy:1"}, nodeName="n1"),),
-        wishes=8,
+        max_user_operations=8,
         faults=FAULTS,
     )
 
@@ -207,7 +207,7 @@ def node_pressure() -> KubeConfig:
                 "writer:1": Behaviour(disk=2 * GIB, writes=100 * MIB),
             }
         ),
-        wishes=6,
+        max_user_operations=6,
         faults=FAULTS,
     )
 
@@ -249,7 +249,7 @@ def pod_completion() -> KubeConfig:
                 "hangs:1": Behaviour(hangs_after=10, stops_in=2),
             }
         ),
-        wishes=4,
+        max_user_operations=4,
         faults=FAULTS,
     )
 

@@ -56,7 +56,7 @@ def traffic_policies() -> NetworkConfig:
             near,
         ),
         edits=(build_service("near", ServicePort(81, 8080), internalTrafficPolicy="Local"),),
-        wishes=8,
+        max_user_operations=8,
     )
 
 
@@ -76,7 +76,7 @@ def statefulset_dns() -> NetworkConfig:
         edits=(build_service("more", ServicePort(80, "sql"), labels),),
         images=("db:2", "db:bad", "db:1"),
         bad_images=("db:bad",),
-        wishes=8,
+        max_user_operations=8,
         faults=DEFAULT_FAULTS.set("crash process", 6),
     )
 
@@ -117,7 +117,7 @@ def ingress_routing() -> NetworkConfig:
             build_ingress("shop", {"*.example": {"/": ("api", "http")}}),
             build_ingress("other", {"shop.example": {"/api": ("web", 80), "= /api": ("api", 80)}}),
         ),
-        wishes=8,
+        max_user_operations=8,
     )
 
 
@@ -164,7 +164,7 @@ def traffic_distribution() -> NetworkConfig:
             build_service("web", ServicePort(80, 8080), trafficDistribution="PreferClose"),
             build_service("near", ServicePort(80, 8080), trafficDistribution="PreferSameNode"),
         ),
-        wishes=8,
+        max_user_operations=8,
     )
 
 

@@ -136,8 +136,8 @@ def volumes() -> KubeConfig:
             StatefulSet(ObjectMeta("web"), numbered),
         ),
         faults=_faults(cut_node=2, crash_node=2),
-        wishes=8,
-        rare_wishes=True,
+        max_user_operations=8,
+        rare_user_operations=True,
     )
 
 
@@ -192,8 +192,8 @@ def job_failures() -> KubeConfig:
         controllers=JOB_CONTROLLERS,
         warm_up=1,
         faults=_faults(unwell_pod=4),
-        wishes=6,
-        rare_wishes=True,
+        max_user_operations=6,
+        rare_user_operations=True,
     )
 
 
@@ -226,7 +226,7 @@ def indexed_jobs() -> KubeConfig:
         controllers=JOB_CONTROLLERS,
         warm_up=1,
         faults=_faults(unwell_pod=6),
-        wishes=8,
+        max_user_operations=8,
     )
 
 
@@ -247,7 +247,7 @@ def cronjob_time_zones() -> KubeConfig:
         ),
         begins="2026-03-29T00:45:00Z",
         faults=_faults(crash_process=2, skew_clock=1),
-        wishes=4,
+        max_user_operations=4,
     )
 
 
@@ -285,8 +285,8 @@ def update_strategies() -> KubeConfig:
         ),
         edits=(StatefulSet(ObjectMeta("web"), all_at_once),),
         faults=_faults(unwell_pod=4),
-        wishes=8,
-        rare_wishes=True,
+        max_user_operations=8,
+        rare_user_operations=True,
         warm_up=6,
     )
 
@@ -310,7 +310,7 @@ def service_ip_allocation() -> KubeConfig:
         controllers=("address-repair", "endpointslice-controller"),
         faults=_faults(crash_api_server=3),
         gives_addresses=True,
-        wishes=8,
+        max_user_operations=8,
     )
 
 
@@ -333,7 +333,7 @@ def database_operator() -> KubeConfig:
         edits=(database("db", 2, 1), database("db", 1, 2), database("other", 1, 1)),
         controllers=("database-operator", "persistentvolume-binder"),
         faults=_faults(crash_process=2),
-        wishes=8,
+        max_user_operations=8,
     )
 
 
@@ -347,7 +347,7 @@ def pod_recreated_while_binding() -> KubeConfig:
         edits=(pod,),
         controllers=("scheduler",),
         faults=FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0)),
-        wishes=40,
+        max_user_operations=40,
         warm_up=0,
     )
 
@@ -365,8 +365,8 @@ def garbage_collection() -> KubeConfig:
         edits=(*dependents, web_replica_set(0, "b")),
         controllers=("garbage-collector",),
         faults=_faults(),
-        rare_wishes=True,
-        wishes=16,
+        rare_user_operations=True,
+        max_user_operations=16,
     )
 
 
@@ -406,7 +406,7 @@ def namespace_deletion() -> KubeConfig:
         ),
         controllers=("namespace-controller", "reader"),
         faults=_faults(),
-        wishes=1,
+        max_user_operations=1,
     )
 
 

@@ -15,6 +15,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.faults import fault_label as fault_label
 from wavetank.model.faults import snake_case
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.values import frozen
 from wavetank.model.world import Model
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
@@ -151,17 +152,18 @@ class Restrictions:
     user_operations: Iterable[str] | None = None
     max_user_operations: int | None = None
 
-    def apply(self, layer: Model[Any], config: Any, custom_limit: int = CUSTOM_FAULT_LIMIT) -> Any:
+    @keyword_aliases(layer="model")
+    def apply(self, model: Model[Any], config: Any, custom_limit: int = CUSTOM_FAULT_LIMIT) -> Any:
         """Return ``config`` under these restrictions. Raises ``BadInput``.
 
         Without ``faults``, a user's own fault that ``config`` does not name gets ``custom_limit``.
         """
         if self.faults is not None:
-            config = _with_faults(layer, config, self.faults)
+            config = _with_faults(model, config, self.faults)
             if cluster_config(config) is not None:
                 config = with_cluster_config(config, timely_heartbeats=True)
         else:
-            config = _with_custom_faults(layer, config, custom_limit)
+            config = _with_custom_faults(model, config, custom_limit)
         changes: dict[str, Any] = {}
         if self.max_user_operations is not None:
             changes["wishes"] = _count("max_user_operations", self.max_user_operations)
@@ -176,11 +178,11 @@ class Restrictions:
             return config
         if cluster_config(config) is None:
             what = "user operations" if changes else "pods to converge"
-            raise BadInput(f"the {layer.name} model has no {what}; use kube, network or full")
+            raise BadInput(f"the {model.name} model has no {what}; use kube, network or full")
         config = with_cluster_config(config, **changes)
         if self.start_converged:
             cold = with_cluster_config(config, warm_up=0)
-            config = with_cluster_config(config, warm_up=rounds_to_converge(layer, cold))
+            config = with_cluster_config(config, warm_up=rounds_to_converge(model, cold))
         return config
 
 

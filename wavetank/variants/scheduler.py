@@ -48,7 +48,7 @@ def config_in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
         objects=objects,
         images=(),
         scales=(),
-        wishes=0,
+        max_user_operations=0,
         faults=FrozenMap(),
         controllers=DEFAULT_CONTROLLERS,
     )

@@ -32,9 +32,9 @@ def rollouts() -> KubeConfig:
     return KubeConfig(
         objects=(_with_progress_deadline(web, 60), quota),
         edits=(_with_progress_deadline(web, 60, paused=True), _with_progress_deadline(web, 200)),
-        wishes=8,
+        max_user_operations=8,
         faults=DEFAULT_FAULTS.update({"unwell pod": 4, "refuse write": 4}),
-        rare_wishes=True,
+        rare_user_operations=True,
     )
 
 

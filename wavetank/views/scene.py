@@ -15,6 +15,7 @@ from typing import Any
 
 from attrs import field
 
+from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation, Transition
 
@@ -232,19 +233,21 @@ class Scene:
     events: Callable[[Any, Action, Transition[Any]], Iterable[Event]] | None = None
     cluster: Callable[[Any], Any] | None = None
 
-    def events_of(self, world: Any, action: Action, done: Transition[Any]) -> Iterator[Event]:
+    @keyword_aliases(world="state")
+    def events_of(self, state: Any, action: Action, done: Transition[Any]) -> Iterator[Event]:
         """Yield the arrows and notes of one small step, in order."""
         if self.events is not None:
-            yield from self.events(world, action, done)
+            yield from self.events(state, action, done)
             return
-        if (moved := self.arrow(world, action)) is not None:
+        if (moved := self.arrow(state, action)) is not None:
             yield moved
         lane = moved.target if moved else next(iter(self.actors(action)), "")
         yield from (Note(lane, text) for text in map(self.said, done.observed) if text)
 
-    def told(self, world: Any, action: Action) -> str:
+    @keyword_aliases(world="state")
+    def told(self, state: Any, action: Action) -> str:
         """Describe an action, including the message that it carries in the given state."""
-        moved = self.arrow(world, action)
+        moved = self.arrow(state, action)
         told = action.sentence()
         return told if moved is None or not moved.is_news else f"{told}: {moved.message}"
 

@@ -26,7 +26,7 @@ TRACES = {
     "15_unknown_layer": (2, "$.layer: unknown model 'zookeeper'"),
     "16_unknown_invariant": (2, "$.invariant: unknown invariant 'everything_is_fine'"),
     "17_unknown_defect": (2, "$.defect: unknown defect 'R99'; did you mean 'R9'"),
-    "18_unknown_action": (2, "$.actions.0..do: the raft layer has no action 'explode'"),
+    "18_unknown_action": (2, "$.actions.0..do: the raft model has no action 'explode'"),
     "19_action_not_object": (2, "$.actions.0.: expected an object"),
     "20_action_missing_field": (2, "$.actions.0..member: the field is missing"),
     "22_action_extra_field": (2, "$.actions.0..x: unknown field"),

@@ -265,7 +265,7 @@ def emulate_release(version: str) -> Iterator[tuple[ReleaseDifference, ...]]:
     found = tuple(each for each in DIFFERENCES if each.is_in(parse_version(version)))
     replaces = tuple(one for each in found for one in each.replaces)
     release = Defect(
-        id="", name="", title=version, source="", layer="etcd", breaks=(), replaces=replaces
+        id="", name="", title=version, source="", model="etcd", breaks=(), replaces=replaces
     )
     with put_back(release):
         yield found

@@ -19,7 +19,7 @@ DEFECT = Defect(
     title="Compacting at the revision of a delete removes its tombstone, so a lagging watch misses "
     "the delete event.",
     source="etcd issue 18089",
-    layer="etcd",
+    model="etcd",
     config=EtcdConfig(keys=("a",), operator=OperatorConfig(("compaction",))),
     breaks=(
         "etcd_watch_skips_no_event",

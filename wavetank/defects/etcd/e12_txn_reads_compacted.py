@@ -22,7 +22,7 @@ DEFECT = Defect(
     title="A transaction that reads a compacted revision fails on the server that received it, but "
     "its writes are applied on the others.",
     source="etcd issue 18667",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["maintenance"],
     breaks=(
         "etcd_members_agree_on_request_outcome",

@@ -23,7 +23,7 @@ DEFECT = Defect(
     title="A watch that starts exactly at the compacted revision misses the delete events of that "
     "revision.",
     source="etcd issue 19179",
-    layer="etcd",
+    model="etcd",
     config=EtcdConfig(keys=("a",), operator=OperatorConfig(("compaction",))),
     breaks=(
         "etcd_watch_skips_no_event",

@@ -14,7 +14,7 @@ DEFECT = Defect(
     title="A watch that starts at a future revision on a lagging member receives events and "
     "progress notifications from before that revision.",
     source="etcd issue 20221",
-    layer="etcd",
+    model="etcd",
     breaks=(
         "etcd_watch_events_are_ordered",
         "etcd_watch_progress_follows_its_events",

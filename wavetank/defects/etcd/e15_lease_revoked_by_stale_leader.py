@@ -19,7 +19,7 @@ DEFECT = Defect(
         "A deposed leader keeps expiring leases, and revokes one that the new leader has renewed."
     ),
     source="etcd issue 15247",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["leases"],
     breaks=("etcd_lease_never_expires_early",),
     faults="a leader change",

@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="A lease's remaining TTL is not replicated, so every leader change resets it to the full "
     "TTL.",
     source="etcd issues 9888 and 13508",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["leases"],
     breaks=("etcd_lease_ttl_survives_leader_change",),
     holds=("etcd_lease_expires_on_time", "etcd_lease_never_expires_early"),

@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="A client whose lease has expired still believes that it holds a lock that another "
     "client has acquired.",
     source="Jepsen etcd 3.4.3, locks",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["leases"],
     breaks=("etcd_lock_is_mutually_exclusive",),
     holds=("etcd_lock_blocks_other_acquirers_and_writers",),

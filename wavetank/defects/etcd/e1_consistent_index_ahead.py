@@ -14,7 +14,7 @@ DEFECT = Defect(
     title="The consistent index is persisted before the entry's writes, so after a crash that "
     "entry is skipped.",
     source="etcd issue 13766, 3.5.0 to 3.5.2",
-    layer="etcd",
+    model="etcd",
     breaks=(
         "etcd_store_matches_atomic_specification",
         "etcd_stores_match_at_same_applied_index",

@@ -13,7 +13,7 @@ DEFECT = Defect(
     name="txn-partial",
     title="The writes of one transaction get separate revisions instead of a single one.",
     source="variant; etcd KV API guarantees, atomicity",
-    layer="etcd",
+    model="etcd",
     breaks=(
         "etcd_revision_increments_once_per_write_txn",
         "etcd_store_matches_atomic_specification",

@@ -13,7 +13,7 @@ DEFECT = Defect(
     name="delete-range-per-key-revision",
     title="A range delete uses one revision per key instead of one for the whole range.",
     source="variant; etcd KV API guarantees, revisions",
-    layer="etcd",
+    model="etcd",
     breaks=(
         "etcd_revision_increments_once_per_write_txn",
         "etcd_store_matches_atomic_specification",

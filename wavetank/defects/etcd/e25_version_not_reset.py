@@ -22,7 +22,7 @@ DEFECT = Defect(
     name="version-not-reset",
     title="A key that is deleted and recreated keeps its old create_revision and version.",
     source="variant; etcd API reference, KeyValue",
-    layer="etcd",
+    model="etcd",
     breaks=(
         "etcd_revision_increments_once_per_write_txn",
         "etcd_store_matches_atomic_specification",

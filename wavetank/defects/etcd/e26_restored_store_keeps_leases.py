@@ -20,7 +20,7 @@ DEFECT = Defect(
     title="A server that restores a snapshot does not reattach keys to their leases, so revoking a "
     "lease does not delete its keys there.",
     source="variant; etcd server/storage/mvcc/kvstore.go, restore",
-    layer="etcd",
+    model="etcd",
     config=evolve(
         VARIANTS["snapshots"],
         servers=ServerConfig(counts_leases=True, works_behind=True),

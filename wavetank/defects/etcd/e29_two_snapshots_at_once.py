@@ -17,7 +17,7 @@ DEFECT = Defect(
     title="A second snapshot makes a member delete the first snapshot's file before its apply loop "
     "has opened it.",
     source="etcd issues 18055 and 20657",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["snapshots"],
     breaks=("etcd_server_never_panics",),
     faults="a slow member that is partitioned twice",

@@ -20,7 +20,7 @@ DEFECT = Defect(
     name="single-member-ack-before-fsync",
     title="A single-member cluster acknowledges a write before its log is synced to disk.",
     source="etcd issue 14370",
-    layer="etcd",
+    model="etcd",
     config=EtcdConfig(raft=evolve(REPLICATION_ONLY, members=1, terms=3, entries_max=4)),
     breaks=(
         "etcd_acknowledged_write_is_durable",

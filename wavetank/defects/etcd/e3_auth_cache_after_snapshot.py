@@ -17,7 +17,7 @@ DEFECT = Defect(
     title="A server that restores a snapshot keeps its old cached permissions, and applies "
     "requests that the other servers reject.",
     source="etcd issue 14571",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["auth"],
     breaks=(
         "etcd_members_agree_on_request_outcome",

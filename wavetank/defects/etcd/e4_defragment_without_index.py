@@ -16,7 +16,7 @@ DEFECT = Defect(
     title="Defragmentation commits keys without the consistent index, so after a crash those "
     "entries are applied twice.",
     source="etcd pull request 14685",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["maintenance"],
     breaks=("etcd_store_matches_atomic_specification", "etcd_stores_match_at_same_applied_index"),
     faults="a crash after a defragmentation",

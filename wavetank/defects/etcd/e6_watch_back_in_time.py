@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="A member that restores a snapshot after a partition resends events that its watches "
     "have already delivered.",
     source="etcd issue 15271",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["snapshots"],
     breaks=("etcd_watch_events_are_ordered", "etcd_watch_events_are_unique"),
     faults="a partitioned member",

@@ -17,7 +17,7 @@ DEFECT = Defect(
     title="A watch that is catching up reads a record from both the transaction buffer and the "
     "database, and delivers it twice.",
     source="variant of etcd issue 17247",
-    layer="etcd",
+    model="etcd",
     breaks=("etcd_watch_events_are_unique", "etcd_watch_delivers_revisions_atomically"),
     faults="a lagging watch",
     replaces=(Replacement("wavetank.model.etcd.watch", "events_for", events_for),),

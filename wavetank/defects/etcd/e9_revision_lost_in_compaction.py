@@ -20,7 +20,7 @@ DEFECT = Defect(
     title="A crash during a compaction that has deleted the newest record, a tombstone, makes the "
     "revision go backwards.",
     source="etcd issue 17780",
-    layer="etcd",
+    model="etcd",
     config=VARIANTS["maintenance"],
     breaks=("etcd_store_matches_atomic_specification", "etcd_stores_match_at_same_applied_index"),
     faults="a crash before the last batch of a compaction",

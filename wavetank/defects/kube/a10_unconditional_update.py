@@ -34,7 +34,7 @@ DEFECT = Defect(
     title="An operator updates an object without a resourceVersion, and overwrites a user's "
     "concurrent change.",
     source="Kubernetes API conventions: AllowUnconditionalUpdate",
-    layer="kube",
+    model="kube",
     breaks=("no_lost_update",),
     faults="none (a concurrent update by a user)",
     config=database_operator_config(database("db", 2, 1), faults={}),

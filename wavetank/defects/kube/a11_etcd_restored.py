@@ -15,7 +15,7 @@ DEFECT = Anomaly(
     title="After etcd is restored from a snapshot, informers keep objects that no longer exist, "
     "and a kubelet keeps running such a pod.",
     source="kubernetes/kubernetes issue 131115",
-    layer="kube",
+    model="kube",
     breaks=(
         "kubelet_converges_to_bound_pods",
         "informer_caches_converge",

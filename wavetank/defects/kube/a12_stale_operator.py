@@ -20,7 +20,7 @@ DEFECT = Defect(
     title="An operator restarts against a lagging API server, and deletes the volumes of a "
     "recreated database.",
     source="Sieve, OSDI 2022; rabbitmq/cluster-operator issue 648, cassandra-operator issue 402",
-    layer="kube",
+    model="kube",
     breaks=("database_operator_checks_owner_uid_on_delete",),
     faults="a stalled API server, and an operator that restarts and connects to it",
     config=database_operator_config(

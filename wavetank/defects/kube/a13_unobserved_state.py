@@ -21,7 +21,7 @@ DEFECT = Defect(
     title="An operator misses the terminating state of a member's pod, so the member's volume is "
     "never deleted.",
     source="Sieve, OSDI 2022; cassandra-operator issue 398, casskop issue 342",
-    layer="kube",
+    model="kube",
     breaks=("database_operator_pvcs_converge",),
     faults="none (two changes are observed as one)",
     config=evolve(

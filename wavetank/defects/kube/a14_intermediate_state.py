@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="An operator records a new volume size, crashes before resizing the volumes, and never "
     "resizes them.",
     source="Sieve, OSDI 2022; rabbitmq/cluster-operator issue 782, casskop issue 370",
-    layer="kube",
+    model="kube",
     breaks=("database_operator_pvcs_converge",),
     faults="a crash between two writes",
     config=database_operator_config(

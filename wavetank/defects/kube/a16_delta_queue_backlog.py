@@ -15,7 +15,7 @@ DEFECT = Anomaly(
     title="An operator with a backlog of informer events acts on stale data, and deletes a member "
     "that is required again.",
     source="kubernetes/kubernetes issue 130767",
-    layer="kube",
+    model="kube",
     breaks=("database_operator_keeps_members_despite_watch_lag",),
     holds=("database_operator_checks_owner_uid_on_delete", "informer_caches_converge"),
     faults="none (event handlers lag a minute behind their watch)",

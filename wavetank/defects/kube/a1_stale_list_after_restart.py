@@ -16,7 +16,7 @@ DEFECT = Anomaly(
     title="A restarted kubelet lists pods from a lagging API server, and starts a pod that now "
     "runs on another node.",
     source="kubernetes/kubernetes issue 59848",
-    layer="kube",
+    model="kube",
     breaks=("pod_name_runs_on_at_most_one_node",),
     holds=("list_returns_consistent_snapshot", "watch_cache_matches_etcd_history"),
     faults="a stalled API server, and a kubelet that restarts and connects to it",

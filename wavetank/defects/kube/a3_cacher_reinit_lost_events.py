@@ -30,7 +30,7 @@ DEFECT = Defect(
     title="An API server reinitializes its watch cache, and an open watch misses the events in "
     "between.",
     source="kubernetes/kubernetes issue 116122, pull request 116172",
-    layer="kube",
+    model="kube",
     breaks=(
         "watch_delivers_each_change_once_in_order",
         "informer_caches_converge",

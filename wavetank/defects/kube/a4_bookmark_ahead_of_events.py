@@ -24,7 +24,7 @@ DEFECT = Defect(
     title="An early progress notification makes an API server treat its stale watch cache as "
     "fresh, so a consistent LIST returns stale data.",
     source="etcd issue 15220, Kubernetes KEP-2340",
-    layer="kube",
+    model="kube",
     breaks=("list_honours_requested_resource_version",),
     faults="a stalled API server",
     config=WITH_READER,

@@ -17,7 +17,7 @@ DEFECT = Defect(
     title="An etcd watch continues after its next event was compacted, so the API server's watch "
     "cache keeps a stale object.",
     source="etcd issue 17529",
-    layer="kube",
+    model="kube",
     breaks=("watch_cache_matches_etcd_history", "informer_caches_converge"),
     faults="a compaction while an API server lags",
     config=KubeConfig(api_servers=3, warm_up=16),

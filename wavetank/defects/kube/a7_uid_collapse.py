@@ -21,7 +21,7 @@ DEFECT = Defect(
     title="The scheduler mistakes a recreated pod for the deleted pod of the same name, and never "
     "binds it.",
     source="kubernetes/kubernetes pull request 133565",
-    layer="kube",
+    model="kube",
     breaks=("scheduler_assumed_pod_has_current_uid", "scheduler_eventually_binds_pod_that_fits"),
     faults="none (a deletion and a creation are observed as one change)",
     config=KubeConfig(

@@ -24,7 +24,7 @@ DEFECT = Anomaly(
     title="A controller with a stale cache deletes a pod without a UID precondition, and hits the "
     "replacement pod of the same name.",
     source="kubernetes 1.20 taint manager, RealPodControl.DeletePod",
-    layer="kube",
+    model="kube",
     breaks=("delete_never_hits_recreated_object",),
     holds=("uid_precondition_is_enforced",),
     faults="a stale cache",

@@ -17,7 +17,7 @@ DEFECT = Anomaly(
     title="A rollout deadlocks: pod anti-affinity leaves no node for the surge pod, and no old pod "
     "may be deleted until it is ready.",
     source="kubernetes/kubernetes issues 56539 and 116891",
-    layer="kube",
+    model="kube",
     breaks=("deployment_that_fits_can_roll_out",),
     holds=("deployment_rollout_completes",),
     faults="none",

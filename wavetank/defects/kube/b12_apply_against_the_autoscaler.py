@@ -14,7 +14,7 @@ DEFECT = Anomaly(
     title="Reapplying an unchanged manifest resets the replicas that a HorizontalPodAutoscaler has "
     "set, and deletes pods that the load needs.",
     source="kubernetes/kubernetes issue 25238",
-    layer="kube",
+    model="kube",
     breaks=("hpa_replicas_survive_manifest_reapply",),
     holds=("hpa_converges_to_target_utilization",),
     faults="none",

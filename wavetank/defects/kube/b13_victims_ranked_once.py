@@ -10,7 +10,7 @@ DEFECT = Anomaly(
     title="A scale-down by several pods ranks them only once, so it empties one node and leaves "
     "the other untouched.",
     source="kubernetes/kubernetes issue 111443",
-    layer="kube",
+    model="kube",
     breaks=("replicaset_scale_down_prefers_fullest_node",),
     holds=("replicaset_scale_down_deletes_ready_pods_last",),
     faults="none",

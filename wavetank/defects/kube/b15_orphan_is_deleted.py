@@ -15,7 +15,7 @@ DEFECT = Anomaly(
     title="A ReplicaSet with a stale cache scales down by deleting a pod that has already been "
     "orphaned.",
     source="kubernetes/kubernetes pull request 138818",
-    layer="kube",
+    model="kube",
     breaks=("replicaset_never_deletes_orphaned_pod",),
     holds=("gc_orphan_policy_keeps_dependents",),
     faults="none (a stale cache)",

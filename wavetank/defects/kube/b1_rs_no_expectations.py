@@ -20,7 +20,7 @@ DEFECT = Defect(
     title="The ReplicaSet controller ignores its expectations, and creates surplus pods because "
     "its cache does not show its new pods yet.",
     source="kubernetes pkg/controller/controller_utils.go, ControllerExpectations",
-    layer="kube",
+    model="kube",
     breaks=("replicaset_creates_no_surplus_pods",),
     faults="none (normal cache lag)",
     replaces=(

@@ -13,7 +13,7 @@ DEFECT = Anomaly(
     title="ReplicaSet expectations expire after five minutes, so a controller whose cache is still "
     "stale creates surplus pods.",
     source="kubernetes/kubernetes issue 129795",
-    layer="kube",
+    model="kube",
     breaks=("replicaset_creates_no_surplus_despite_cache_lag",),
     holds=("replicaset_creates_no_surplus_pods", "replicaset_converges_to_desired_replicas"),
     faults="a watch that stalls for more than five minutes",

@@ -31,7 +31,7 @@ DEFECT = Defect(
     title="A deleted ReplicaSet that is still in the cache adopts orphan pods, which the garbage "
     "collector then deletes.",
     source="kubernetes/kubernetes issue 42639, fixed by 42938",
-    layer="kube",
+    model="kube",
     breaks=("workload_rereads_owner_before_adopting", "gc_never_deletes_object_with_live_owner"),
     replaces=(
         Replacement("wavetank.model.controllers.adoption", "is_still_there", is_still_there),

@@ -15,7 +15,7 @@ DEFECT = Defect(
     title="Two pod templates have the same hash, so a Deployment mistakes an old ReplicaSet for "
     "the new one and its rollout never completes.",
     source="kubernetes/kubernetes issues 29735 and 43449, fixed by 44774",
-    layer="kube",
+    model="kube",
     breaks=("deployment_rollout_completes",),
     replaces=(
         Replacement("wavetank.model.controllers.new_replica_set", "is_collision", is_collision),

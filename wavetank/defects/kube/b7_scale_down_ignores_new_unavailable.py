@@ -14,7 +14,7 @@ DEFECT = Defect(
     name="deploy-scale-down-ignores-new-unavailable",
     title="A rollout scales down old pods as if all new pods were available.",
     source="kubernetes pkg/controller/deployment/rolling.go, newRSUnavailablePodCount",
-    layer="kube",
+    model="kube",
     breaks=("deployment_scale_down_respects_max_unavailable",),
     replaces=(
         Replacement("wavetank.model.controllers.scaling", "max_scaled_down", max_scaled_down),

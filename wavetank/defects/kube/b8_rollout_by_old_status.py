@@ -10,7 +10,7 @@ DEFECT = Anomaly(
     title="A rollout deletes an old pod based on a stale ReplicaSet status that still counts an "
     "unready pod as available.",
     source="pkg/controller/deployment/rolling.go",
-    layer="kube",
+    model="kube",
     breaks=("deployment_ready_pods_respect_max_unavailable",),
     holds=("deployment_scale_down_respects_max_unavailable",),
     faults="a pod that fails during a rollout",

@@ -14,7 +14,7 @@ DEFECT = Anomaly(
     title="Terminating pods do not count towards maxSurge, so even with maxSurge 0 a new pod is "
     "created while the old one is still terminating.",
     source="kubernetes/kubernetes issues 99513 and 97227; KEP-3973",
-    layer="kube",
+    model="kube",
     breaks=("deployment_max_surge_includes_terminating_pods",),
     holds=("deployment_sync_stays_within_max_surge",),
     faults="none",

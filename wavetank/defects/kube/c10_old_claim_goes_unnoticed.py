@@ -21,7 +21,7 @@ DEFECT = Anomaly(
     title="A StatefulSet waits for an old PersistentVolumeClaim to be deleted, but does not watch "
     "claims, so the pod is never recreated.",
     source="kubernetes pkg/controller/statefulset/stateful_set.go; KEP-1847",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_scales_up_after_pvc_deletion",),
     holds=("statefulset_converges", "statefulset_scales_in_ordinal_order"),
     faults="none (the garbage collector is slower than the controller)",
@@ -41,7 +41,7 @@ DEFECT = Anomaly(
         ),
         scales=(0, 1),
         images=(),
-        wishes=4,
+        max_user_operations=4,
         controllers=("statefulset-controller", "scheduler", "sets-garbage-collector"),
     ),
 )

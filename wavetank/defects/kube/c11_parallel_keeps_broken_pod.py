@@ -19,7 +19,7 @@ DEFECT = Anomaly(
     title="A Parallel StatefulSet counts a pod of a broken revision against maxUnavailable, and "
     "so never replaces it after the template is fixed.",
     source="kubernetes/kubernetes issue 137409",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_parallel_recovers_from_bad_template",),
     holds=("statefulset_converges", "statefulset_ordered_recovers_from_bad_template"),
     config=KubeConfig(

@@ -13,7 +13,7 @@ DEFECT = Anomaly(
     title="A StatefulSet keeps waiting for a pod of a broken revision after the template is fixed, "
     "until a user deletes the pod.",
     source="kubernetes/kubernetes issue 67250",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_ordered_recovers_from_bad_template",),
     holds=("statefulset_converges", "statefulset_scales_in_ordinal_order"),
     config=KubeConfig(

@@ -41,7 +41,7 @@ DEFECT = Defect(
     title="A StatefulSet pod is created while its PersistentVolumeClaim is being deleted, and "
     "waits for that claim forever.",
     source="kubernetes/kubernetes issues 74374, 83282 and 89910",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_pvcs_eventually_exist", "statefulset_pvc_owners_follow_retention_policy"),
     faults="none (the garbage collector is slower than the controller)",
     config=C10.config,

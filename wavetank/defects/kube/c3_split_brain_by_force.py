@@ -14,7 +14,7 @@ DEFECT = Anomaly(
     title="A StatefulSet pod on a partitioned node is force-deleted, and keeps running alongside "
     "its replacement.",
     source="kubernetes/kubernetes issue 61832; documentation: Force Delete StatefulSet Pods",
-    layer="kube",
+    model="kube",
     breaks=("pod_name_runs_on_one_node_despite_force_delete",),
     holds=("statefulset_scales_in_ordinal_order",),
     faults="a partitioned node, and a user who force-deletes its pod",

@@ -26,7 +26,7 @@ DEFECT = Anomaly(
     title="A StatefulSet's partition counts from the start ordinal, so with ordinals.start=2 and "
     "partition=3, pod 3 is not updated.",
     source="kubernetes/kubernetes issue 128529",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_updates_all_ordinals_from_partition",),
     holds=("statefulset_converges", "statefulset_updates_in_reverse_ordinal_order"),
     config=KubeConfig(objects=(StatefulSet(ObjectMeta("web"), _SPEC),)),

@@ -27,13 +27,13 @@ DEFECT = Defect(
     title="A StatefulSet pod is recreated at the old revision just as the update is marked "
     "complete, and is never updated.",
     source="kubernetes/kubernetes issue 70442",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_converges", "statefulset_status_matches_cache"),
     faults="none (a pod is recreated as the update completes)",
     config=KubeConfig(
         objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(2, _WEB.selector, _WEB.template)),),
         bad_images=(),
-        wishes=6,
+        max_user_operations=6,
     ),
     replaces=(
         Replacement("wavetank.model.controllers.stateful_set.controller", "outdated", outdated),

@@ -28,7 +28,7 @@ DEFECT = Anomaly(
     title="A recreated StatefulSet with an additional claim template adopts an old pod, and "
     "retries forever to add a volume, which the API server rejects.",
     source="kubernetes/kubernetes issue 141876",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_adopted_pod_gets_volumes",),
     holds=("statefulset_converges", "statefulset_scales_in_ordinal_order"),
     faults="none (a user orphans the pods and adds a claim template)",
@@ -38,10 +38,10 @@ DEFECT = Anomaly(
         edits=(_with_claims("data", "log"),),
         scales=(),
         images=(),
-        wishes=4,
+        max_user_operations=4,
         faults=FrozenMap(),
         controllers=("statefulset-controller", "scheduler", "sets-garbage-collector"),
-        rare_wishes=True,
+        rare_user_operations=True,
         warm_up=4,
     ),
 )

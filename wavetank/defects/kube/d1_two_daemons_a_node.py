@@ -14,7 +14,7 @@ DEFECT = Anomaly(
     title="A restarted DaemonSet controller lists pods from a lagging API server, and creates a "
     "second pod for a node.",
     source="kubernetes/kubernetes issue 54096",
-    layer="kube",
+    model="kube",
     breaks=("daemonset_creates_no_duplicate_pod_on_node",),
     holds=("daemonset_converges_to_one_pod_per_node",),
     faults="a controller that crashes and reconnects to another API server",

@@ -33,7 +33,7 @@ DEFECT = Defect(
     title="A kubelet rejects a DaemonSet pod for insufficient resources, and the controller "
     "recreates it in an endless loop without backoff.",
     source="kubernetes/kubernetes issues 30628 and 43846",
-    layer="kube",
+    model="kube",
     breaks=("daemonset_replaces_failed_pods_with_backoff",),
     faults="none (a node that is too small, and pods that bypass the scheduler)",
     config=KubeConfig(

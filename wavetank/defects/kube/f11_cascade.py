@@ -40,7 +40,7 @@ def full_cluster_config(
         edits=arrive,
         images=(),
         scales=(),
-        wishes=4,
+        max_user_operations=4,
         faults=faults,
         warm_up=4,
         controllers=("deployment-controller", "replicaset-controller", "scheduler"),
@@ -61,7 +61,7 @@ DEFECT = Anomaly(
     title="Preemption cascades: one high-priority pod causes the preemption of pods of two lower "
     "priorities.",
     source="kubernetes/community pull request 1228",
-    layer="kube",
+    model="kube",
     breaks=("preemption_does_not_cascade",),
     holds=(
         "preemption_chain_bounded_by_priority_levels",

@@ -40,7 +40,7 @@ DEFECT = Defect(
     title="After a conflict, the disruption controller writes a count from before an eviction, so "
     "the same disruption is allowed twice.",
     source="kubernetes/kubernetes issue 82149",
-    layer="kube",
+    model="kube",
     breaks=("pdb_status_matches_cache",),
     faults="none (an eviction between two writes)",
     config=KubeConfig(
@@ -52,7 +52,7 @@ DEFECT = Defect(
         ),
         faults=FrozenMap(),
         warm_up=6,
-        wishes=8,
+        max_user_operations=8,
     ),
     replaces=(Replacement("wavetank.model.controllers.disruption", "write", write),),
 )

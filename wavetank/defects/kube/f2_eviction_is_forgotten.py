@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="A PodDisruptionBudget stops counting a slow eviction after two minutes and allows "
     "another, and then the slow eviction completes.",
     source="pkg/controller/disruption/disruption.go: DeletionTimeout",
-    layer="kube",
+    model="kube",
     breaks=("pdb_counts_in_flight_evictions",),
     holds=("pdb_keeps_evicted_pod_in_disrupted_pods",),
     faults="an API server that takes minutes between two writes",

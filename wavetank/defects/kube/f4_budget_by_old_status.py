@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="A PodDisruptionBudget's stale status does not show that one pod has failed, so the "
     "remaining healthy pod is evicted.",
     source="kubernetes/kubernetes issue 105326",
-    layer="kube",
+    model="kube",
     breaks=("eviction_leaves_pdb_minimum_ready",),
     holds=("eviction_decrements_disruptions_allowed",),
     faults="a pod that fails",

@@ -17,7 +17,7 @@ DEFECT = Anomaly(
     title="A pod that two PodDisruptionBudgets select can never be evicted, so a drain of its node "
     "never finishes.",
     source="pkg/registry/core/pod/storage/eviction.go; documentation: Disruptions",
-    layer="kube",
+    model="kube",
     breaks=("node_drain_completes",),
     holds=("pdb_status_matches_cache",),
     faults="none",
@@ -27,7 +27,7 @@ DEFECT = Anomaly(
         images=(),
         scales=(),
         faults=FrozenMap(),
-        wishes=2,
+        max_user_operations=2,
         warm_up=4,
     ),
 )

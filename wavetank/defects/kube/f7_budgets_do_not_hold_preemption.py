@@ -12,7 +12,7 @@ DEFECT = Anomaly(
     title="Preemption respects PodDisruptionBudgets only on a best-effort basis, and violates them "
     "if there are no other victims.",
     source="kubernetes/kubernetes issue 91492, KEP-3280",
-    layer="kube",
+    model="kube",
     breaks=("preemption_respects_pdbs",),
     holds=(
         "preemption_picks_lowest_cost_node",

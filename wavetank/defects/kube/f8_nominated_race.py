@@ -19,7 +19,7 @@ DEFECT = Defect(
     title="A lower-priority pod is bound into the capacity that preemption has just freed for a "
     "higher-priority pod.",
     source="kubernetes/kubernetes issues 72124 and 93505",
-    layer="kube",
+    model="kube",
     breaks=("preemption_reserves_freed_capacity",),
     faults="none (two pods arrive at the same time)",
     config=full_cluster_config(

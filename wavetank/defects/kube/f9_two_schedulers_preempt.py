@@ -13,7 +13,7 @@ DEFECT = Anomaly(
     title="One scheduler preempts a pod, and another scheduler binds the replacement to the freed "
     "capacity, in an endless loop.",
     source="kubernetes/kubernetes issue 130429",
-    layer="kube",
+    model="kube",
     breaks=(
         "preemption_does_not_repeat_endlessly",
         "pod_stays_pending_only_if_infeasible",

@@ -16,7 +16,7 @@ DEFECT = Anomaly(
     title="A pod that is evicted during a drain is replaced in another zone and never moved back, "
     "leaving three zones with 0, 1 and 2 pods.",
     source="kubernetes/kubernetes issues 122909 and 105661",
-    layer="kube",
+    model="kube",
     breaks=("topology_spread_holds_after_evictions",),
     holds=("scheduler_binds_only_to_nodes_passing_filters",),
     faults="none (a node is drained and then uncordoned)",

@@ -10,7 +10,7 @@ DEFECT = Anomaly(
     title="The old and the new scheduler leader bind at the same time, and place two pods with "
     "required anti-affinity on one node.",
     source="kubernetes/kubernetes issue 65257",
-    layer="kube",
+    model="kube",
     breaks=("anti_affinity_holds_across_scheduler_failover",),
     holds=("scheduler_binds_only_to_nodes_passing_filters",),
     faults="a leader that keeps working after its Lease expires, and a stale cache",

@@ -23,7 +23,7 @@ DEFECT = Defect(
     title="An assumed pod expires before its binding is observed, and the scheduler gives its "
     "capacity to another pod.",
     source="kubernetes/kubernetes issue 106361, pull requests 106412 and 110925",
-    layer="kube",
+    model="kube",
     breaks=("single_scheduler_never_overcommits_node", "scheduler_skips_already_assumed_pod"),
     faults="none (a cache that lags until the assumed pod expires)",
     config=KubeConfig(

@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="Old pods count towards topology spread during a rollout, so each new pod satisfies "
     "maxSkew but all end up in one zone.",
     source="kubernetes/kubernetes issues 98215 and 105661",
-    layer="kube",
+    model="kube",
     breaks=("topology_spread_holds_after_rollout",),
     holds=("scheduler_binds_only_to_nodes_passing_filters",),
     faults="none (a rollout without matchLabelKeys)",

@@ -12,7 +12,7 @@ DEFECT = Anomaly(
     title="Zone and hostname spread constraints conflict, so five pods are scheduled and the sixth "
     "stays Pending forever.",
     source="Kubernetes documentation: Pod Topology Spread Constraints; Kivi, case C3",
-    layer="kube",
+    model="kube",
     breaks=("topology_spread_leaves_no_pod_pending",),
     holds=("scheduler_binds_only_to_nodes_passing_filters",),
     faults="none (two zones of unequal size)",

@@ -20,7 +20,7 @@ DEFECT = Anomaly(
     title="The descheduler evicts a pod to improve its spread, and the scheduler returns the "
     "replacement to the same node, in an endless loop.",
     source="kubernetes-sigs/descheduler issues 566, 828 and 921",
-    layer="kube",
+    model="kube",
     breaks=("descheduler_does_not_evict_in_a_loop",),
     holds=("scheduler_binds_only_to_nodes_passing_filters",),
     faults="none (a tainted node)",

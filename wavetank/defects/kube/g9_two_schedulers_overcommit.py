@@ -15,7 +15,7 @@ DEFECT = Anomaly(
     title="Two schedulers assign the same node capacity to two pods, and the kubelet rejects one "
     "of them.",
     source="kubernetes/kubernetes issue 60469",
-    layer="kube",
+    model="kube",
     breaks=("multiple_schedulers_never_overcommit_node",),
     holds=("scheduler_binds_only_to_nodes_passing_filters", "kubelet_running_pods_fit_allocatable"),
     faults="none (each scheduler has its own cache)",

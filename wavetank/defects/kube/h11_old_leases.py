@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="The node lifecycle controller marks a healthy node unreachable, because its stale cache "
     "does not show the renewed Lease.",
     source="KEP-5647, circuit breaking",
-    layer="kube",
+    model="kube",
     breaks=("node_with_fresh_lease_is_not_marked_unknown",),
     holds=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="a watch that stalls for a minute",

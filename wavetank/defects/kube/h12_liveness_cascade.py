@@ -17,7 +17,7 @@ DEFECT = Anomaly(
     title="One pod fails, its load slows down the others, and their liveness probes restart them "
     "all.",
     source="kubernetes/website issue 39911; kubernetes/ingress-nginx issue 5671",
-    layer="kube",
+    model="kube",
     breaks=("container_failure_does_not_cascade_to_all_pods",),
     holds=("replicaset_converges_to_desired_replicas",),
     faults="one pod that fails",

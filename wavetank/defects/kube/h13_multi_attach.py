@@ -40,7 +40,7 @@ DEFECT = Anomaly(
     title="A volume is detached from an unreachable node and attached to another, while a pod on "
     "the first node keeps writing to it.",
     source="kubernetes/kubernetes issues 61832, 62061 and 120328",
-    layer="kube",
+    model="kube",
     breaks=("rwo_volume_used_on_at_most_one_node",),
     holds=("rwo_volume_attached_to_at_most_one_node",),
     faults="a running node that is declared lost, or is partitioned for six minutes",

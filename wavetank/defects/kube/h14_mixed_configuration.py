@@ -27,7 +27,7 @@ DEFECT = Anomaly(
     title="Each kubelet refreshes a changed ConfigMap on its own schedule, so replicas temporarily "
     "see different versions.",
     source="Kubernetes documentation: ConfigMaps, mounted ConfigMaps are updated automatically",
-    layer="kube",
+    model="kube",
     breaks=("replicas_see_same_config_version",),
     holds=("mounted_config_eventually_updates",),
     faults="none (kubelets sync at different times)",
@@ -38,7 +38,7 @@ DEFECT = Anomaly(
         images=(),
         scales=(),
         faults=FrozenMap(),
-        wishes=1,
+        max_user_operations=1,
         warm_up=4,
     ),
 )

@@ -29,7 +29,7 @@ DEFECT = Anomaly(
     title="A restarted kubelet rejects running pods whose required node label has since been "
     "removed.",
     source="kubernetes/kubernetes issues 123859 and 124586",
-    layer="kube",
+    model="kube",
     breaks=("kubelet_never_rejects_running_pod",),
     holds=("kubelet_rejects_only_pods_that_do_not_fit",),
     faults="a kubelet crash",

@@ -17,7 +17,7 @@ DEFECT = Defect(
     title="A kubelet rejects a pod that requires a newly added node label, because its cache does "
     "not show the label yet.",
     source="kubernetes/kubernetes issues 93338 and 133997, pull request 134445",
-    layer="kube",
+    model="kube",
     breaks=("kubelet_rejects_only_pods_that_do_not_fit",),
     faults="none (a stale cache)",
     config=KubeConfig(

@@ -10,7 +10,7 @@ DEFECT = Anomaly(
     title="A pod is bound to a node where a deleted pod is still running, and the kubelet rejects "
     "it with OutOfcpu.",
     source="kubernetes/kubernetes issues 106884, 104560 and 106419",
-    layer="kube",
+    model="kube",
     breaks=("kubelet_admits_bound_pods_that_fit",),
     holds=("kubelet_running_pods_fit_allocatable", "kubelet_rejects_only_pods_that_do_not_fit"),
     faults="none (a user force-deletes a pod)",

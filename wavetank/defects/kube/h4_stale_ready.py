@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="A restarted kubelet reports a restarted container as ready, because the previous "
     "container was ready.",
     source="kubernetes/kubernetes issue 141473, pull request 141487",
-    layer="kube",
+    model="kube",
     breaks=("container_ready_only_after_readiness_probe",),
     faults="a container and its kubelet crash, and a status update is lost",
     config=minimal_config(

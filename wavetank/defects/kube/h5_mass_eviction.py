@@ -18,14 +18,14 @@ DEFECT = Defect(
     name="node-mass-eviction",
     title="The control plane is partitioned from all nodes, and evicts the pods of every node.",
     source="kubernetes/kubernetes issue 24597, pull request 28897",
-    layer="kube",
+    model="kube",
     breaks=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="a partition of every node",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(web_deployment(2),),
         faults=FrozenMap({"cut node": 4}),
-        wishes=0,
+        max_user_operations=0,
         warm_up=4,
     ),
     replaces=(

@@ -10,9 +10,9 @@ DEFECT = Anomaly(
     title="Pods on nodes that miss heartbeats are all marked not ready and removed from their "
     "Services, although they are still serving.",
     source="kubernetes/kubernetes issue 105617",
-    layer="network",
+    model="network",
     breaks=("service_with_serving_pod_has_endpoints",),
     holds=("service_with_ready_pod_eventually_responds",),
     faults="none (nodes miss their heartbeats for a minute)",
-    config=NetworkConfig(wishes=0, faults=FrozenMap({"cut node": 3})),
+    config=NetworkConfig(max_user_operations=0, faults=FrozenMap({"cut node": 3})),
 )

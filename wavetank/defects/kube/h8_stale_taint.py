@@ -16,7 +16,7 @@ DEFECT = Anomaly(
     title="The taint eviction controller observes a new pod before the removal of its node's "
     "taint, and evicts the pod.",
     source="kubernetes/kubernetes issues 119862 and 139992",
-    layer="kube",
+    model="kube",
     breaks=("taint_eviction_requires_current_noexecute_taint",),
     holds=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="none (the pod and node watches are not synchronized)",

@@ -35,7 +35,7 @@ DEFECT = Defect(
     title="One object references an owner in another namespace, so the garbage collector deletes "
     "all real dependents of that owner.",
     source="kubernetes/kubernetes issue 65200, fixed by 92743",
-    layer="kube",
+    model="kube",
     breaks=("gc_never_deletes_object_with_live_owner",),
     faults="none (an invalid ownerReference)",
     config=minimal_config(

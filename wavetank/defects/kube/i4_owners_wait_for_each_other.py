@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="Two objects own each other and are both deleted in the foreground, so each waits "
     "forever for the other.",
     source="garbagecollector.go: attemptToDeleteItem",
-    layer="kube",
+    model="kube",
     breaks=("gc_eventually_removes_its_finalizers",),
     holds=("gc_foreground_waits_for_blocking_dependents",),
     faults="none",

@@ -12,7 +12,7 @@ DEFECT = Anomaly(
     title="A lagging API server admits an object into a terminating namespace that has already "
     "been emptied.",
     source="kubernetes/kubernetes issue 111251",
-    layer="kube",
+    model="kube",
     breaks=("namespace_removed_only_when_empty",),
     holds=("namespace_terminating_rejects_creates",),
     faults="a lagging API server",

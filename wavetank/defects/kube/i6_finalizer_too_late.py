@@ -24,7 +24,7 @@ DEFECT = Defect(
     title="An operator creates volumes before it adds its finalizer, so they leak if the database "
     "is deleted in between.",
     source="cloudfoundry/korifi issue 1931",
-    layer="kube",
+    model="kube",
     breaks=("database_operator_adds_finalizer_first", "database_operator_pvcs_converge"),
     faults="none",
     config=minimal_config(

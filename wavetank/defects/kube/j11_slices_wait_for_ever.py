@@ -41,7 +41,7 @@ DEFECT = Defect(
     title="After a Service is recreated, the EndpointSlice controller waits forever for a slice "
     "that it has itself deleted.",
     source="kubernetes/kubernetes issue 141592, fixed by 141593",
-    layer="kube",
+    model="kube",
     breaks=("endpointslice_endpoints_converge_to_pods",),
     faults="none (a Service is deleted and recreated)",
     config=KubeConfig(
@@ -49,7 +49,7 @@ DEFECT = Defect(
         images=(),
         scales=(2,),
         faults=FrozenMap(),
-        wishes=6,
+        max_user_operations=6,
         warm_up=4,
     ),
     replaces=(Replacement("wavetank.model.client.consistency", "with_answer", with_answer),),

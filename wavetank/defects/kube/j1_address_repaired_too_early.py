@@ -23,7 +23,7 @@ DEFECT = Defect(
     title="The repair loop frees the cluster IP of a Service that is still being created, so two "
     "Services get the same IP.",
     source="kubernetes/kubernetes issue 37488, fixed by 39206",
-    layer="kube",
+    model="kube",
     breaks=("service_cluster_ips_and_node_ports_are_unique",),
     faults="none (a repair pass between two writes)",
     config=KubeConfig(

@@ -35,7 +35,7 @@ DEFECT = Defect(
     title="The repair loop frees a health check node port that is in use, and another Service gets "
     "the same port.",
     source="kubernetes/kubernetes issues 54885 and 63617, fixed by 64465",
-    layer="kube",
+    model="kube",
     breaks=("service_cluster_ips_and_node_ports_are_unique",),
     faults="none (ten minutes pass)",
     config=evolve(J1.config, edits=(LOCAL, _service("dns", "NodePort", 30100))),

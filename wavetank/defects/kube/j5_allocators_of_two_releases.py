@@ -20,7 +20,7 @@ DEFECT = Defect(
     title="During an upgrade, an API server allocates a cluster IP that an API server of another "
     "release has already allocated.",
     source="KEP-1880; kubernetes/enhancements 4645; feature gate DisableAllocatorDualWrite",
-    layer="kube",
+    model="kube",
     breaks=("service_cluster_ips_and_node_ports_are_unique",),
     faults="kubectl reconnects to another API server",
     config=evolve(

@@ -10,7 +10,7 @@ DEFECT = Anomaly(
     title="A terminating pod exits before it is removed from its Service's endpoints, and still "
     "receives requests.",
     source="kubernetes/kubernetes issue 47597, KEP-1669",
-    layer="kube",
+    model="kube",
     breaks=("endpoint_is_unready_before_pod_stops",),
     holds=("endpointslice_endpoints_converge_to_pods",),
     faults="none (the kubelet and the EndpointSlice controller run concurrently)",

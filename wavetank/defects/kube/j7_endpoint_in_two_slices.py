@@ -17,7 +17,7 @@ DEFECT = Anomaly(
     title="An endpoint that moves to another EndpointSlice is in both slices until the second "
     "write.",
     source="Kubernetes documentation: EndpointSlices, Duplicate endpoints",
-    layer="kube",
+    model="kube",
     breaks=("endpointslices_have_no_duplicate_address",),
     holds=("endpointslice_endpoints_converge_to_pods",),
     faults="none (a Service with several EndpointSlices changes its target port)",

@@ -35,7 +35,7 @@ DEFECT = Anomaly(
     title="An admission webhook must admit its own pods, so once they are all gone no pod can be "
     "created.",
     source="kubernetes/kubernetes issue 109964; failurePolicy: Fail",
-    layer="kube",
+    model="kube",
     breaks=("replicaset_converges_to_desired_replicas",),
     holds=("endpointslice_endpoints_converge_to_pods",),
     faults="none (a pod is deleted)",

@@ -28,7 +28,7 @@ def leader_election_config(**faults: int) -> KubeConfig:
         objects=(WEB,),
         controllers=("replicaset-controller",),
         controller_replicas=2,
-        wishes=0,
+        max_user_operations=0,
         faults=FrozenMap({name.replace("_", " "): count for name, count in faults.items()}),
     )
 
@@ -39,7 +39,7 @@ DEFECT = Anomaly(
     title="The response to a Lease renewal is delayed, so two replicas of a controller are leader "
     "at the same time.",
     source="kubernetes/kubernetes issue 44887, kubernetes/client-go issue 448",
-    layer="kube",
+    model="kube",
     breaks=("leader_is_always_unique", "deposed_leader_never_writes"),
     holds=(
         "leader_is_unique_unless_responses_are_slow",

@@ -19,7 +19,7 @@ DEFECT = Defect(
     title="Two candidates read a free Lease, both update it without a resourceVersion, and both "
     "become leader.",
     source="client-go tools/leaderelection: updates carry the resourceVersion; a variant",
-    layer="kube",
+    model="kube",
     breaks=(
         "leader_is_unique_unless_responses_are_slow",
         "lease_transitions_increment_on_new_holder",

@@ -21,7 +21,7 @@ DEFECT = Defect(
     name="lease-trusts-renew-time",
     title="A candidate whose clock is ahead takes over a Lease that the leader has just renewed.",
     source="client-go tools/leaderelection: expiry is measured on the local clock; a variant",
-    layer="kube",
+    model="kube",
     breaks=("leader_is_unique_unless_responses_are_slow",),
     faults="a clock that is ahead",
     config=leader_election_config(skew_clock=1),

@@ -23,7 +23,7 @@ DEFECT = Anomaly(
     title="An autoscaler counts the surge pods of a rollout, and scales up although utilization is "
     "low.",
     source="kubernetes/kubernetes issues 72775 and 84142",
-    layer="kube",
+    model="kube",
     breaks=("hpa_never_scales_up_below_target",),
     holds=("hpa_respects_min_and_max_replicas", "hpa_converges_to_target_utilization"),
     faults="none (a rollout in progress)",

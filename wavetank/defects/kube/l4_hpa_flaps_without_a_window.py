@@ -23,7 +23,7 @@ DEFECT = Anomaly(
     title="An autoscaler without a scale-down window flaps, because new pods take load before "
     "their CPU usage counts.",
     source="pkg/controller/podautoscaler/replica_calculator.go",
-    layer="kube",
+    model="kube",
     breaks=("hpa_converges_to_target_utilization",),
     holds=("hpa_replicas_match_metrics",),
     faults="none",

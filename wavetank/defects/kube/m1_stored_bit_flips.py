@@ -10,7 +10,7 @@ DEFECT = Anomaly(
     title="A bit flips in an object stored in etcd, and the controllers act on the corrupt object "
     "and never converge.",
     source="Mutiny! How does Kubernetes fail, and what can we do about it?, DSN 2024",
-    layer="kube",
+    model="kube",
     breaks=(
         "gc_never_deletes_object_with_live_owner",
         "replicaset_converges_to_desired_replicas",
@@ -21,5 +21,5 @@ DEFECT = Anomaly(
     ),
     holds=("update_with_stale_resource_version_fails",),
     faults="a bit flip in etcd",
-    config=KubeConfig(faults=FrozenMap({"flip bit": 1}), wishes=0, warm_up=2),
+    config=KubeConfig(faults=FrozenMap({"flip bit": 1}), max_user_operations=0, warm_up=2),
 )

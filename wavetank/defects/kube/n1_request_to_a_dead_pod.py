@@ -10,7 +10,7 @@ DEFECT = Anomaly(
     title="A deleted pod exits immediately, and requests to it fail until kube-proxy has updated "
     "the rules on every node.",
     source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
-    layer="network",
+    model="network",
     breaks=("service_never_routes_to_stopped_pod",),
     holds=("service_with_ready_pod_eventually_responds", "kube_proxy_rules_converge"),
     faults="none (the kubelet and kube-proxy run concurrently)",

@@ -16,7 +16,7 @@ DEFECT = Defect(
     title="A load balancer still sends requests to a node whose last pod is terminating, and "
     "kube-proxy drops them.",
     source="kubernetes/kubernetes issue 85643, KEP-1669",
-    layer="network",
+    model="network",
     breaks=("kube_proxy_rules_match_cache", "kube_proxy_rules_converge"),
     faults="none (a rollout)",
     config=VARIANTS["traffic_policies"],

@@ -15,7 +15,7 @@ DEFECT = Defect(
     name="local-means-everywhere",
     title="A node forwards requests to pods on other nodes, although the traffic policy is Local.",
     source="kubernetes/kubernetes issue 71596",
-    layer="network",
+    model="network",
     breaks=(
         "kube_proxy_rules_match_cache",
         "service_local_traffic_policy_stays_on_node",

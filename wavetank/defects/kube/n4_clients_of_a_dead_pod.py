@@ -23,7 +23,7 @@ DEFECT = Defect(
     name="clients-of-a-dead-pod",
     title="Session affinity keeps sending a client to a pod that no longer exists.",
     source="kubernetes/kubernetes issue 81587",
-    layer="network",
+    model="network",
     breaks=("service_with_ready_pod_eventually_responds",),
     faults="none (a pod is deleted)",
     config=NetworkConfig(
@@ -32,7 +32,7 @@ DEFECT = Defect(
             build_service("web", ServicePort(80, 8080), sessionAffinity="ClientIP"),
         ),
         faults=FrozenMap(),
-        wishes=2,
+        max_user_operations=2,
     ),
     replaces=(Replacement("wavetank.model.machines.forwarding", "still_kept", still_kept),),
 )

@@ -17,7 +17,7 @@ DEFECT = Defect(
     title="A restarting kube-proxy removes all rules, so its node cannot reach any Service until "
     "the first sync completes.",
     source="kubernetes/kubernetes issue 73154, fixed by 75283",
-    layer="network",
+    model="network",
     breaks=("kube_proxy_rules_match_cache",),
     faults="a kube-proxy crash",
     config=NetworkConfig(),

@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="A pod becomes ready in the client's zone, but requests go to other zones until the "
     "client's node has updated its rules.",
     source="KEP-4444, KEP-3015: traffic distribution",
-    layer="network",
+    model="network",
     breaks=("traffic_distribution_keeps_requests_in_zone",),
     holds=("traffic_distribution_sets_zone_hints", "service_with_ready_pod_eventually_responds"),
     faults="none (EndpointSlices and kube-proxy lag)",

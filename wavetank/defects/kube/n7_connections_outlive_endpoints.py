@@ -9,7 +9,7 @@ DEFECT = Anomaly(
     title="An open connection keeps using a pod that has been removed from the endpoints, until "
     "that pod exits.",
     source="kubernetes/kubernetes issues 100698 and 38456",
-    layer="network",
+    model="network",
     breaks=("connections_close_when_endpoint_is_removed",),
     holds=("connections_survive_service_changes",),
     faults="none (a pod terminates or fails its readiness probe)",

@@ -15,7 +15,7 @@ DEFECT = Defect(
     title="kube-proxy follows topology hints in a zone that has no hinted endpoints, so requests "
     "from that zone reach no pod.",
     source="KEP-2433, Additional Safeguards; pkg/proxy/topology.go",
-    layer="network",
+    model="network",
     breaks=("kube_proxy_rules_match_cache", "service_with_ready_pod_eventually_responds"),
     faults="none (fewer pods than zones)",
     config=traffic_distribution(),

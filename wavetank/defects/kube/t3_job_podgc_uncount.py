@@ -12,7 +12,7 @@ DEFECT = Defect(
         "A Job counts its succeeded pods only while they exist, so deleting one lowers the count."
     ),
     source="kubernetes/kubernetes issue 78721",
-    layer="kube",
+    model="kube",
     breaks=(
         "job_succeeded_and_failed_never_decrease",
         "job_pod_has_tracking_finalizer_and_free_index",

@@ -13,7 +13,7 @@ DEFECT = Anomaly(
     title="A Job's pod on a partitioned node is replaced but keeps running, so a Job with one "
     "completion runs on two nodes at once.",
     source="kubernetes/kubernetes issues 120790 and 62772",
-    layer="kube",
+    model="kube",
     breaks=("job_with_one_completion_never_runs_concurrently",),
     holds=("job_counts_each_pod_once",),
     faults="a node that is partitioned for five minutes",

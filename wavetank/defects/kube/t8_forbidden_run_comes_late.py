@@ -16,7 +16,7 @@ DEFECT = Anomaly(
     title="With concurrencyPolicy Forbid, a blocked CronJob run is not skipped but starts off "
     "schedule, as soon as the previous Job ends.",
     source="kubernetes/kubernetes issues 57853 and 63371",
-    layer="kube",
+    model="kube",
     breaks=("cronjob_forbid_skips_overlapped_run",),
     holds=("cronjob_forbid_prevents_concurrent_jobs",),
     faults="none",

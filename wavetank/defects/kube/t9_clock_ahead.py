@@ -14,7 +14,7 @@ DEFECT = Anomaly(
     title="A CronJob controller whose clock is ahead starts a Job early, and records a "
     "lastScheduleTime in the future.",
     source="pkg/controller/cronjob/utils.go",
-    layer="kube",
+    model="kube",
     breaks=("cronjob_never_starts_job_early",),
     holds=("cronjob_creates_one_job_per_scheduled_time",),
     faults="a clock jump",

@@ -18,7 +18,7 @@ DEFECT = Anomaly(
     name="lease-read-clock-drift",
     title="A deposed leader serves a stale lease-based read while the new leader commits entries.",
     source="etcd-io/raft ReadOnlyLeaseBased; issue 166",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY,
         reads=8,

@@ -50,7 +50,7 @@ DEFECT = Defect(
     title="A stale heartbeat response confirms a retried read, and with it reads that were "
     "requested later.",
     source="etcd issue 20418",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, reads=12, proposals=0, terms=2, faults=FrozenMap({"cut": 2})),
     breaks=("raft_read_index_is_linearizable",),
     faults="a paused or partitioned leader",

@@ -29,7 +29,7 @@ DEFECT = Defect(
     name="one-way-partition-livelock",
     title="Without PreVote, a member that cannot hear the leader keeps forcing new elections.",
     source="Cloudflare outage of November 2020; Howard and Abraham 2020",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY,
         pre_vote=True,

@@ -19,7 +19,7 @@ DEFECT = Defect(
     title="A member with a higher term never responds to the leader, and the others ignore its "
     "vote requests, so it stays stuck.",
     source="etcd-io/raft raft.go Step: messages of a lower term with CheckQuorum",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, check_quorum=True, terms=3),
     breaks=("raft_leader_is_eventually_elected", "raft_logs_converge"),
     faults="a member that rejoins after a partition",

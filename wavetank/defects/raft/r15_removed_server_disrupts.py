@@ -13,7 +13,7 @@ DEFECT = Defect(
     title="A removed server keeps starting elections in higher terms, and forces every leader to "
     "step down.",
     source="Raft dissertation, section 4.2.3",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY,
         pre_vote=True,

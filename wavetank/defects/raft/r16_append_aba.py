@@ -20,7 +20,7 @@ DEFECT = Defect(
     title="A late storage acknowledgement for overwritten entries marks newer entries as stable "
     "before they are on disk.",
     source="etcd-io/raft raft.go MsgStorageAppendResp of a lower term; its append ABA script",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY,
         learners=1,

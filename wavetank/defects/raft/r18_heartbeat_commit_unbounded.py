@@ -15,7 +15,7 @@ DEFECT = Defect(
     title="A heartbeat advances a follower's commit index beyond the point up to which its log "
     "matches the leader's.",
     source="etcd-io/raft raft.go sendHeartbeat: min(match, commit)",
-    layer="raft",
+    model="raft",
     config=REPLICATION_ONLY,
     breaks=(
         "leader_completeness",

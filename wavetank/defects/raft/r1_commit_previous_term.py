@@ -14,7 +14,7 @@ DEFECT = Defect(
     name="commit-previous-term",
     title="A leader commits an entry of an earlier term just because a majority has replicated it.",
     source="Raft paper, section 5.4.2 and figure 8",
-    layer="raft",
+    model="raft",
     breaks=(
         "leader_completeness",
         "state_machine_safety",

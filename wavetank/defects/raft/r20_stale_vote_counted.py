@@ -25,7 +25,7 @@ DEFECT = Defect(
     name="stale-vote-counted",
     title="A candidate counts a vote from an earlier term.",
     source="variant; Raft paper, section 5.1",
-    layer="raft",
+    model="raft",
     config=REPLICATION_ONLY,
     breaks=(
         "raft_leader_elected_by_voter_quorum",

@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="A leader counts entries that it has only sent (nextIndex) towards commit, instead of "
     "acknowledged ones (matchIndex).",
     source="variant; etcd-io/raft tracker/progress.go",
-    layer="raft",
+    model="raft",
     config=REPLICATION_ONLY,
     breaks=(
         "raft_commit_requires_durable_quorum",

@@ -24,7 +24,7 @@ DEFECT = Defect(
     title="A leader sends MsgTimeoutNow before the transferee has caught up, and keeps accepting "
     "proposals during the transfer.",
     source="Raft dissertation, section 3.10; etcd-io/raft raft.go",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, transfers=1),
     breaks=(
         "raft_transfer_waits_for_transferee_to_catch_up",

@@ -23,7 +23,7 @@ DEFECT = Defect(
     name="auto-leave-lost",
     title="A leader that is elected in a joint configuration never proposes to leave it.",
     source="etcd-io/raft raft.go AutoLeave",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY,
         spares=1,

@@ -17,7 +17,7 @@ DEFECT = Defect(
     name="unlimited-uncommitted",
     title="A leader that cannot commit keeps accepting an unlimited number of proposals.",
     source="etcd-io/raft raft.go MaxUncommittedEntriesSize",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, max_uncommitted_size=4, proposals=5),
     breaks=("raft_leader_respects_flow_control_limits",),
     replaces=(

@@ -16,7 +16,7 @@ DEFECT = Defect(
     title="A member grants a vote before persisting it, so it can vote twice in one term after a "
     "crash.",
     source="Raft paper, section 5.1 and figure 2 (persistent state)",
-    layer="raft",
+    model="raft",
     breaks=(
         "election_safety",
         "raft_one_vote_per_term",

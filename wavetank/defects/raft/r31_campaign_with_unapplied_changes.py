@@ -22,7 +22,7 @@ DEFECT = Defect(
     name="campaign-with-unapplied-changes",
     title="A member starts an election although it has not applied a committed membership change.",
     source="etcd-io/raft issues 234 and 456, pull request 469",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, members=1, spares=2, changes=2, proposals=0),
     breaks=(
         "election_safety",

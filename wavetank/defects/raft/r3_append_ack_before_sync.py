@@ -15,7 +15,7 @@ DEFECT = Defect(
     name="append-ack-before-sync",
     title="A follower acknowledges entries before persisting them.",
     source="etcd-io/raft doc.go and design notes on async storage writes",
-    layer="raft",
+    model="raft",
     breaks=(
         "raft_commit_requires_durable_quorum",
         "leader_completeness",

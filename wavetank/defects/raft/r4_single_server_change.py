@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="A new leader accepts a membership change while one from an earlier term is still "
     "pending in its log.",
     source="Ongaro on raft-dev, July 2015; dissertation 4.1",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, spares=1, changes=2, proposals=0, snapshots=0),
     breaks=(
         "raft_one_conf_change_at_a_time",

@@ -32,7 +32,7 @@ DEFECT = Defect(
     title="In a joint configuration, elections and commits require only a majority of the incoming "
     "voters.",
     source="Raft paper, section 6",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, spares=2, changes=1, proposals=1),
     breaks=(
         "raft_commit_requires_durable_quorum",

@@ -17,7 +17,7 @@ DEFECT = Defect(
     name="overlapping-conf-changes",
     title="A leader accepts a configuration change before it has applied the previous one.",
     source="etcd-io/raft raft.go pendingConfIndex",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, spares=2, changes=3),
     breaks=(
         "raft_one_conf_change_at_a_time",

@@ -21,7 +21,7 @@ DEFECT = Defect(
     name="learner-counts",
     title="A learner's acknowledgement counts towards the commit quorum.",
     source="etcd-io/raft tracker.go; dissertation 4.2.1",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, members=2, learners=1),
     breaks=(
         "raft_commit_requires_durable_quorum",

@@ -17,7 +17,7 @@ DEFECT = Defect(
     name="read-index-before-own-commit",
     title="A new leader serves a read before it has committed an entry of its own term.",
     source="Raft dissertation, section 6.4 step 1; etcd-io/raft committedEntryInCurrentTerm",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, reads=2),
     breaks=("raft_read_index_is_linearizable",),
     replaces=(Replacement("wavetank.model.raft.read", "may_serve_reads", may_serve_reads),),

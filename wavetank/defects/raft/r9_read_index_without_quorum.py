@@ -19,7 +19,7 @@ DEFECT = Defect(
     name="read-index-without-quorum",
     title="A leader serves a read without first confirming its leadership with a quorum.",
     source="Raft dissertation, section 6.4 step 3",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, reads=4, proposals=0, terms=3),
     breaks=("raft_read_index_is_linearizable",),
     faults="a leader that does not know that it has been deposed",

@@ -22,7 +22,7 @@ DEFECT = Defect(
     name="vote-request-before-sync",
     title="A candidate requests votes before persisting its own log and term.",
     source="variant; etcdserver raft.go sends a candidate's messages after its save",
-    layer="raft",
+    model="raft",
     config=REPLICATION_ONLY,
     breaks=(
         "leader_completeness",

@@ -18,7 +18,7 @@ DEFECT = Defect(
     name="torn-append-undetected",
     title="After a crash, a member accepts a half-written log entry as complete.",
     source="variant; etcd server/storage/wal checks a rolling CRC of every record",
-    layer="raft",
+    model="raft",
     config=evolve(REPLICATION_ONLY, faults=FrozenMap({"tear": 1, "crash": 1, "drop": 1})),
     breaks=("log_matching", "leader_completeness", "state_machine_safety"),
     faults="a crash in the middle of a write",

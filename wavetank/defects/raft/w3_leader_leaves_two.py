@@ -18,7 +18,7 @@ DEFECT = Anomaly(
     title="A leader removes itself from a two-voter cluster, and the remaining member can never "
     "elect a leader.",
     source="etcd-io/raft doc.go, on groups of two; StepDownOnRemoval",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY,
         members=1,

@@ -19,7 +19,7 @@ DEFECT = Anomaly(
     name="lone-voter-reads-early",
     title="A restarted single voter serves a stale read before it has recovered its commit index.",
     source="etcd-io/raft raft.go, MsgReadIndex: IsSingleton before committedEntryInCurrentTerm",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY, members=1, proposals=2, reads=2, faults=FrozenMap({"crash": 1})
     ),

@@ -19,7 +19,7 @@ DEFECT = Anomaly(
     title="After a torn write, a member campaigns with a configuration that is two changes behind, "
     "so one term has two leaders.",
     source="etcd-io/raft issue 234; etcd server/storage/wal/wal.go, Save",
-    layer="raft",
+    model="raft",
     config=evolve(
         REPLICATION_ONLY,
         members=1,

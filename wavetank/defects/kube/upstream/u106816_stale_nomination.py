@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A preemptor that no longer fits keeps its nominated node, and blocks pods that "
     "would fit there.",
     source="kubernetes/kubernetes pull 106816",
-    layer="kube",
+    model="kube",
     breaks=(),
     faults="a higher-priority pod takes part of the nominated node",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A scaling policy ignores scale events in the other direction, and so blocks a "
     "permitted change.",
     source="kubernetes/kubernetes pull 109058",
-    layer="kube",
+    model="kube",
     breaks=("hpa_replicas_match_metrics",),
     faults="the load rises, falls and rises again within one policy period",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The kubelet stops probing a terminating pod, which stays Ready after it has "
     "stopped responding.",
     source="kubernetes/kubernetes pull 110191",
-    layer="kube",
+    model="kube",
     breaks=("readiness_probes_continue_during_termination",),
     faults="a readiness probe fails during the grace period",
     edits=(

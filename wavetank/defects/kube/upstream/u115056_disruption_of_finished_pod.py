@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The pod garbage collector adds the DisruptionTarget condition to pods that had "
     "already finished.",
     source="kubernetes/kubernetes pull 115056",
-    layer="kube",
+    model="kube",
     breaks=("podgc_pass_deletes_all_collectable_pods",),
     faults="the node of a finished pod is deleted",
     edits=(

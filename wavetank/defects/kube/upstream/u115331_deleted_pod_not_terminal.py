@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A deleted pod that is pending or would be restarted never gets a terminal phase, "
     "so its Job waits forever.",
     source="kubernetes/kubernetes pull 115331",
-    layer="kube",
+    model="kube",
     breaks=("kubelet_synced_pod_matches_stored_pod",),
     faults="deletion of a pending pod that has a finalizer",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A DaemonSet surges onto a node whose taint it does not tolerate, which blocks "
     "the update.",
     source="kubernetes/kubernetes pull 119317",
-    layer="kube",
+    model="kube",
     breaks=("daemonset_creates_pod_only_where_needed",),
     faults="an update with maxSurge after a node got a NoSchedule taint",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A Job that already exists is never added to its CronJob's status, and its "
     "creation is retried.",
     source="kubernetes/kubernetes pull 120649",
-    layer="kube",
+    model="kube",
     breaks=("cronjob_sync_updates_status",),
     faults="a lost response or a failed status write after the Job is created",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The retention policy adds an owner to a PersistentVolumeClaim that another "
     "controller manages.",
     source="kubernetes/kubernetes pull 122499",
-    layer="kube",
+    model="kube",
     breaks=("statefulset_pvc_matches_claim_template",),
     faults="a Delete retention policy, and a claim with another controller",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A terminating namespace loses its NetworkPolicies and other objects while its "
     "pods still run.",
     source="kubernetes/kubernetes pull 130035",
-    layer="kube",
+    model="kube",
     breaks=("namespace_deletion_removes_pods_first",),
     faults="deletion of a namespace with a running pod",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="An update that moves a pod into another quota scope is not checked against that "
     "scope's quota.",
     source="kubernetes/kubernetes pull 130060",
-    layer="kube",
+    model="kube",
     breaks=("quota_admission_charges_exact_usage_delta",),
     faults="activeDeadlineSeconds is added to a pod under a scoped quota",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The namespace controller empties a namespace by its cached state, without "
     "reading the latest one.",
     source="kubernetes/kubernetes pull 16818",
-    layer="kube",
+    model="kube",
     breaks=("namespace_emptied_only_when_terminating",),
     faults="a namespace is recreated while the controller's cache is stale",
     edits=(

@@ -8,7 +8,7 @@ DEFECT = Defect(
     name="deployment-fenceposts-both-zero",
     title="A rollout never starts if maxSurge is 0 and maxUnavailable rounds down to 0.",
     source="kubernetes/kubernetes pull 22516",
-    layer="kube",
+    model="kube",
     breaks=(),
     faults="a rollout with maxSurge=0 and a small maxUnavailable percentage",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The kubelet mounts a volume before reporting it as in use, so it can be detached "
     "while mounted.",
     source="kubernetes/kubernetes pull 28095",
-    layer="kube",
+    model="kube",
     breaks=("mounted_volume_is_attached_and_in_use",),
     faults="a pod is deleted between its mount and the next node status update",
     edits=(

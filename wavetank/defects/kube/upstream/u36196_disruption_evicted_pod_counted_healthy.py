@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="An evicted pod counts as healthy while it is still ready, so its disruption is "
     "granted again.",
     source="kubernetes/kubernetes pull 36196",
-    layer="kube",
+    model="kube",
     breaks=("eviction_decrements_disruptions_allowed",),
     faults="two evictions, with a budget sync between them",
     edits=(

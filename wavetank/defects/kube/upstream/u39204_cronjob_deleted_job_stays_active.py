@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A deleted Job stays in its CronJob's active list, which blocks every later run "
     "under Forbid.",
     source="kubernetes/kubernetes pull 39204",
-    layer="kube",
+    model="kube",
     breaks=("cronjob_sync_updates_status",),
     faults="an unfinished Job is deleted",
     edits=(

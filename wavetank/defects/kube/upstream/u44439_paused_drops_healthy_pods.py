@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="Pausing a failed rollout scales down the old ReplicaSet, which has the only "
     "available pods.",
     source="kubernetes/kubernetes pull 44439",
-    layer="kube",
+    model="kube",
     breaks=("deployment_scales_replicasets_per_strategy",),
     faults="a Deployment is paused while its full-size new ReplicaSet is unavailable",
     edits=(

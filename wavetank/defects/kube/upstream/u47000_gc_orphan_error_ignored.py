@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The garbage collector ignores a failure to orphan a dependent, and later deletes"
     " that dependent.",
     source="kubernetes/kubernetes pull 47000",
-    layer="kube",
+    model="kube",
     breaks=("gc_keeps_orphan_finalizer_until_dependents_updated",),
     faults="orphan deletion and a rejected write",
     edits=(

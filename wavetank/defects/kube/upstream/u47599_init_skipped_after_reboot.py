@@ -9,7 +9,7 @@ DEFECT = Defect(
     title="After a node reboots, a pod's containers start without its init containers running"
     " again.",
     source="kubernetes/kubernetes pull 47599",
-    layer="kube",
+    model="kube",
     breaks=("kubelet_keeps_pod_history_across_reboot",),
     faults="a node with an initialized pod loses power",
     edits=(

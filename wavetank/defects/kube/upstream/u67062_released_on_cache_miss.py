@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The PersistentVolume controller releases and deletes a volume whose claim is not "
     "yet in its cache.",
     source="kubernetes/kubernetes pull 67062",
-    layer="kube",
+    model="kube",
     breaks=("pv_not_released_while_pvc_exists",),
     faults="the binder's claim informer lags behind its volume informer",
     edits=(

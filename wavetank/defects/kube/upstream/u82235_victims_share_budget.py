@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="Preemption checks each victim against the whole disruption budget, and violates a "
     "budget that it could have kept.",
     source="kubernetes/kubernetes pull 82235",
-    layer="kube",
+    model="kube",
     breaks=("preemption_picks_lowest_cost_node",),
     faults="two preemption victims under one PodDisruptionBudget",
     edits=(

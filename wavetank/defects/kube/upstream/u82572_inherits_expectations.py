@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A recreated ReplicaSet inherits the unmet expectations of its predecessor, and "
     "creates no pods.",
     source="kubernetes/kubernetes pull 82572",
-    layer="kube",
+    model="kube",
     breaks=("replicaset_sync_creates_or_deletes_exact_diff",),
     faults="a ReplicaSet is deleted and recreated before the controller sees its new pods",
     edits=(

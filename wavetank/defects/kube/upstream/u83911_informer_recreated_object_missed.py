@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="An informer that relists while an object is deleted and recreated reports only "
     "the deletion.",
     source="kubernetes/kubernetes pull 83911",
-    layer="kube",
+    model="kube",
     breaks=("informer_caches_converge",),
     faults="an object is deleted and recreated around a broken watch",
     edits=(

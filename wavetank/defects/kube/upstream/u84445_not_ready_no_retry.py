@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A failed write that marks a pod not ready is never retried, so the pod of a lost "
     "node stays Ready.",
     source="kubernetes/kubernetes pull 84445",
-    layer="kube",
+    model="kube",
     breaks=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="a node is lost, and one pod status write fails",
     edits=(

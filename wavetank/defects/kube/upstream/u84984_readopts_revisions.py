@@ -8,7 +8,7 @@ DEFECT = Defect(
     name="statefulset-readopts-revisions",
     title="A StatefulSet that is being deleted adopts its orphaned ControllerRevisions again.",
     source="kubernetes/kubernetes pull 84984",
-    layer="kube",
+    model="kube",
     breaks=(),
     faults="a sync during a deletion with propagationPolicy=Orphan",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The EndpointSlice controller does not react when one of its slices is changed or"
     " deleted.",
     source="kubernetes/kubernetes pull 85703",
-    layer="kube",
+    model="kube",
     breaks=("controller_enqueues_event_that_needs_reconcile",),
     faults="an EndpointSlice is deleted or edited by another client",
     edits=(

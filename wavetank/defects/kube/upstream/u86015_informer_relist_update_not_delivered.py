@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="An update that an informer learns of by relisting is treated as a resync and "
     "reaches no handler.",
     source="kubernetes/kubernetes pull 86015",
-    layer="kube",
+    model="kube",
     breaks=("informer_notifies_handlers_once_per_change",),
     faults="an object changes while a watch is broken",
     edits=(

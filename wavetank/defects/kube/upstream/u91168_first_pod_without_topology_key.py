@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="The first pod of a group with required affinity to itself is bound to a node that "
     "lacks the topology key.",
     source="kubernetes/kubernetes pull 91168",
-    layer="kube",
+    model="kube",
     breaks=("scheduler_binds_only_to_nodes_passing_filters",),
     faults="a node without the topology label",
     edits=(

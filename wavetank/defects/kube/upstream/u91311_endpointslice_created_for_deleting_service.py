@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="EndpointSlices are recreated for a Service that is being deleted, racing with "
     "the garbage collector.",
     source="kubernetes/kubernetes pull 91311",
-    layer="kube",
+    model="kube",
     breaks=("endpointslice_writes_match_cached_service",),
     faults="foreground deletion of a Service",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A pod is evicted for a taint that was removed, if its node has another NoExecute "
     "taint that the pod tolerates.",
     source="kubernetes/kubernetes pull 93722",
-    layer="kube",
+    model="kube",
     breaks=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="one of two NoExecute taints is removed",
     edits=(

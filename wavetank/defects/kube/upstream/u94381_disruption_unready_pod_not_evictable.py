@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="An unready pod cannot be evicted although its PodDisruptionBudget has enough "
     "healthy pods.",
     source="kubernetes/kubernetes pull 94381",
-    layer="kube",
+    model="kube",
     breaks=("eviction_decision_follows_pdb",),
     faults="a drain of an unready pod, with no disruption allowed",
     edits=(

@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="A quickly recreated Service reuses its predecessor's EndpointSlices, and has "
     "none once they are collected.",
     source="kubernetes/kubernetes pull 94730",
-    layer="kube",
+    model="kube",
     breaks=("endpointslice_sync_skips_no_needed_write",),
     faults="a Service is deleted and recreated before garbage collection",
     edits=(
