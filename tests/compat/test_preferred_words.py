@@ -184,7 +184,7 @@ def test_subclasses_take_either_word(slots):
     class Extended(KubeConfig):
         extra: int = 0
 
-    @attrs.frozen(slots=slots, kw_only=True)
+    @attrs.frozen(kw_only=True)
     class Overriding(Defect):
         layer: str = "etcd"
 

@@ -34,7 +34,7 @@ def raft_invariants():
 
 
 @pytest.mark.parametrize(
-    "example", ["controller", "defect", "fault", "invariant", "proof", "world"]
+    "example", ["controller", "defect", "fault", "invariant", "proof", "model"]
 )
 def test_an_extension_file_is_unloaded_and_can_be_loaded_again(example):
     for world in all_worlds():

@@ -148,7 +148,7 @@ BROKEN = {
     "a rule that does not say what to act on": (
         FAULT + "add_rule('raft', Rule(Sink, lambda world, action: Transition(world)))\n",
         r"mine.py:9: the rule for Sink has 0 domains, but the action has 1 fields? \(member\): "
-        r"pass domains=lambda world: \(values, ...\)",
+        r"pass domains=lambda state: \(values, ...\)",
     ),
     "a rule for a world that there is none of": (
         FAULT + "add_rule('rafft', Rule(Sink, lambda world, action: Transition(world)))\n",

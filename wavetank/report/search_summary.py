@@ -68,7 +68,7 @@ def format_search_result(
 
 def _format_method(explored: ExplorationResult) -> Iterator[str]:
     question, checks, method = explored.question, explored.searched.checks, explored.method
-    yield f"method: {explored.how}"
+    yield f"method: {explored.how.replace('world', 'state')}"  # JSON keeps the released text
     if method.symmetry:
         layer = question.layer
         start = layer.start(question.config)
