@@ -31,7 +31,7 @@ test-slow: $(READY)  ## Run the tests marked slow, on all cores
 lowest-hypothesis: export PYTHONDONTWRITEBYTECODE =
 lowest-hypothesis: $(READY) $(LOWEST)  ## Run a sample of the machine tests on the lowest Hypothesis
 	PYTHONPATH=$(abspath $(LOWEST)) WAVETANK_EXPECTED_HYPOTHESIS=$(LOWEST_HYPOTHESIS) $(BIN)/python -m pytest -q \
-	  tests/drivers/test_hypothesis_releases.py tests/drivers/test_hypothesis_internals.py
+	  tests/drivers/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py
 
 $(LOWEST): | $(READY)
 	@if command -v uv >/dev/null 2>&1; then installer="uv pip install --python $(BIN)/python"; \

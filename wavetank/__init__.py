@@ -351,7 +351,7 @@ if TYPE_CHECKING:
     from wavetank.model.worlds.full import FULL as FULL
     from wavetank.worlds import model_named as model_named
     from wavetank.extensions import invariants_for as invariants_for
-    from wavetank.drivers.machine import machine_for as machine_for
+    from wavetank.stateful.any_model import machine_for as machine_for
     from wavetank.defects.bank import defect_named as defect_named
     from wavetank.defects.bank import put_back as put_back
     from wavetank.traces.trace import Trace as Trace

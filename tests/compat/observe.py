@@ -4,7 +4,6 @@ The frozen fixtures hold their results, so these functions must not change what 
 """
 
 import json
-from contextlib import contextmanager, nullcontext
 from hashlib import blake2b
 
 
@@ -16,24 +15,6 @@ def key_paths(data, path="$"):
         below = (key_paths(value, f"{path}.{key}") for key, value in data.items())
         return {f"{path}.{key}" for key in data}.union(*below)
     return set()
-
-
-@contextmanager
-def _without_local_constants():
-    """Keep Hypothesis from drawing the literals in whatever source files happen to be imported.
-
-    It ignores installed packages, so this is how it behaves with an installed wavetank.
-    """
-    from hypothesis.internal.conjecture import providers
-
-    collect = providers._get_local_constants
-    providers._get_local_constants = providers.Constants
-    providers.CONSTANTS_CACHE.cache.clear()
-    try:
-        yield
-    finally:
-        providers._get_local_constants = collect
-        providers.CONSTANTS_CACHE.cache.clear()
 
 
 def hunted_actions(world, driver, seed, steps, defect=None):
@@ -51,15 +32,14 @@ def hunted_actions(world, driver, seed, steps, defect=None):
     ground = HuntOptions(
         order.variants, order.names, order.swarm, driver=driver, shrinks=False, on_run=record
     )
-    with nullcontext() if driver in ("walk", "explore") else _without_local_constants():
-        hunt(
-            order.layer,
-            order.config,
-            order.asked,
-            budget=order.budget,
-            seed=seed,
-            defect=order.defect,
-            ground=ground,
-        )
+    hunt(
+        order.layer,
+        order.config,
+        order.asked,
+        budget=order.budget,
+        seed=seed,
+        defect=order.defect,
+        ground=ground,
+    )
     digest = blake2b(json.dumps(runs).encode(), digest_size=8).hexdigest()
     return {"actions": sum(map(len, runs)), "digest": digest}

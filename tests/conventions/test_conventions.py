@@ -84,7 +84,7 @@ def test_only_the_command_line_prints() -> None:
     assert not found
 
 
-def test_only_the_backend_imports_hypothesis_internals() -> None:
+def test_only_the_former_backend_imports_hypothesis_internals() -> None:
     users = {
         name
         for name in TEXTS
@@ -93,7 +93,7 @@ def test_only_the_backend_imports_hypothesis_internals() -> None:
         if isinstance(node, ast.Import | ast.ImportFrom)
         and "hypothesis.internal" in ast.unparse(node)
     }
-    assert users == {"wavetank/drivers/backend.py"}
+    assert users == {"wavetank/compat/hypothesis_modes.py"}
 
 
 def test_one_module_owns_the_alarm() -> None:

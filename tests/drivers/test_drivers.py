@@ -120,7 +120,7 @@ def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path)
         read_corpus(tmp_path, "raft")
 
 
-@pytest.mark.parametrize("driver", ["explore", "machine", "backend", "binary"])
+@pytest.mark.parametrize("driver", ["explore", "machine"])
 def test_every_driver_comes_to_the_same_trace(driver: str) -> None:
     (trace,) = HuntRequest.of(defect="R26", driver=driver, budget="5000").carry_out().traces
     assert (trace.driver, trace.actions) == (driver, (TimeOut(1),))

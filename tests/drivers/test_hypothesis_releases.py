@@ -106,8 +106,7 @@ def test_bundles_and_drawn_arguments_work():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("driver", ["machine", "backend", "binary"])
-def test_each_driver_of_hunts_runs(driver):
-    result = HuntRequest.of(world="raft", plain=True, driver=driver, budget="500").carry_out()
+def test_the_machine_drives_a_hunt():
+    result = HuntRequest.of(world="raft", plain=True, driver="machine", budget="500").carry_out()
     assert result.steps >= 500
     assert not result.traces

@@ -29,7 +29,7 @@ def member_2_keeps_out(group):
 MACHINE = """
 from hypothesis import Phase, settings
 
-from wavetank.drivers.machine import machine_for
+from wavetank.stateful.any_model import machine_for
 from wavetank.extensions import invariants_for
 from wavetank.worlds import layer_named
 

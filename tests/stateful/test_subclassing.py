@@ -16,13 +16,13 @@ from hypothesis.stateful import (
 )
 
 from wavetank import ConfigMap, Deployment, Job, Node, Pod, RaftConfig
-from wavetank.drivers.machine import machine_for
 from wavetank.extensions import invariants_for
 from wavetank.invariants import InvariantViolation
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.work import CatchUp
 from wavetank.runs.run import Run
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
+from wavetank.stateful.any_model import machine_for
 from wavetank.support.errors import BadInput
 from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import dump_trace, load_trace

@@ -232,8 +232,7 @@ def _add_search_options(group: Any) -> None:
         metavar="DRIVER",
         help="Choose steps with: walk (the default: mostly scenarios in kube, timelines and random "
         "walks on manifests, otherwise random walks), explore (exhaustive search with growing "
-        "bounds), or Hypothesis as machine (rule-based), backend (rule-based with wavetank's "
-        "backend) or binary (one draw of bytes)",
+        "bounds), or machine (the Hypothesis state machine)",
     )
 
 

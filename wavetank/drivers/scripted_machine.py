@@ -1,4 +1,4 @@
-"""Base class of the Hypothesis machines: records each run as a script, and shrinks its failures.
+"""Base class of the Hypothesis machine: records each run as a script, and shrinks its failures.
 
 Every rule and invariant of a subclass is wrapped, so that any failure is handled alike, whether a
 built-in invariant or the user's ``assert`` raised it. The script is shrunk on new instances of the
@@ -114,8 +114,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         self._running = ""
         self._uninitialized = set(self._definitions.initializers)
         self._outer_error = sys.exception()
-        if self._has_own_code():
-            self.teardown = self._finish  # type: ignore[method-assign]
+        self.teardown = self._finish  # type: ignore[method-assign]
 
     def _start_from(self, start: Run[W], known: StepCache) -> None:
         """Begin this machine's run. All cases of a test share ``start`` and the cached steps."""
@@ -141,19 +140,12 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
                 tuple(state.invariants),
                 deadlines_of(cls, state.invariants),
             )
-            if cls._has_own_code():
-                state = dataclasses.replace(
-                    state,
-                    rules=list(map(_recorded, state.rules)),
-                    initializers=list(map(_recorded, state.initializers)),
-                )
-            cls._wrapped_state = state
+            cls._wrapped_state = dataclasses.replace(
+                state,
+                rules=list(map(_recorded, state.rules)),
+                initializers=list(map(_recorded, state.initializers)),
+            )
         return cls._wrapped_state
-
-    @classmethod
-    def _has_own_code(cls) -> bool:
-        """Return whether runs are recorded. Without this, Hypothesis runs the rules as they are."""
-        return True
 
     @classmethod
     def _to_test_case(cls) -> Any:
@@ -181,13 +173,12 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
     def check_invariants(self, *args: Any, **kwargs: Any) -> None:
         """Check the user's invariants. Hypothesis calls this first, and after every rule."""
-        if self._has_own_code():
-            if is_first := self._first_action is None:
-                self._construct = _factory_of_test() or self._construct
-            self._begin_script()
-            self._guarded(self._check_own_invariants)
-            if is_first and (found := self._search_first()) is not None:
-                self._report_failure(found)
+        if is_first := self._first_action is None:
+            self._construct = _factory_of_test() or self._construct
+        self._begin_script()
+        self._guarded(self._check_own_invariants)
+        if is_first and (found := self._search_first()) is not None:
+            self._report_failure(found)
 
     def _search_first(self) -> Failure | None:
         """Return a failure that was found on other instances, before this run's first rule."""
@@ -355,9 +346,13 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         key, last = repr(found.script), type(self)._last_failure
         is_final = stop_hypothesis_shrinking()
         if last is None or last[0] != key:
-            last = key, shrink_failure(self, found)
+            last = key, self._shrink(found)
         type(self)._last_failure = None if is_final else last
         raise last[1].error.with_traceback(last[1].traceback)
+
+    def _shrink(self, found: Failure) -> Failure:
+        """Return the smallest failure of the same kind."""
+        return shrink_failure(self, found)
 
     def _simpler_starts(self, failure: Failure) -> Iterator[tuple[str, Any]]:
         """Yield starts that are one change simpler than the failure's, each with a name."""

@@ -1,4 +1,4 @@
-"""Hunt drivers other than the random walk: exhaustive search, and three Hypothesis modes.
+"""Hunt drivers other than the random walk: exhaustive search, and the Hypothesis machine.
 
 Each driver searches until an invariant is violated and returns that run. It returns None if the
 budget ends first or there is nothing left to explore.
@@ -7,7 +7,6 @@ budget ends first or there is nothing left to explore.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import partial
 from itertools import chain, count, product
 from typing import Any, Protocol
 
@@ -135,8 +134,7 @@ class ScenarioTurns:
             yield played
 
 
-def _run_hypothesis(
-    kind: str,
+def _run_machine(
     checker: Checker[Any],
     config: Any,
     number: int,
@@ -145,9 +143,8 @@ def _run_hypothesis(
 ) -> Run[Any] | None:
     from hypothesis import HealthCheck, Phase, Verbosity, seed, settings
 
-    from wavetank.drivers.binary import binary_test
-    from wavetank.drivers.entry_point import BACKEND, register, unsupported
-    from wavetank.drivers.machine import machine_for, run_machine
+    from wavetank.stateful.any_model import machine_for, run_machine
+    from wavetank.stateful.statistics import forget_totals
 
     def on_run(run: Run[Any]) -> None:
         for each in chain((run,), () if turns is None else turns.after(run)):
@@ -156,41 +153,30 @@ def _run_hypothesis(
                 raise _StopHypothesis(each)
         skip_own_constants()  # runs import further modules
 
-    if kind == "backend":
-        from wavetank.drivers.backend import CoverageGuidedProvider
-
-        CoverageGuidedProvider(None)  # some releases of Hypothesis would hide its error
-        if not register():
-            raise unsupported("it has no table of backends")
+    machine = machine_for(checker.layer, config, checker.invariants, on_run=on_run)
     endless = settings(
         max_examples=10**9,
+        stateful_step_count=machine.default_rules,
         deadline=None,
         database=None,
         phases=[Phase.generate],
         verbosity=Verbosity.quiet,
         suppress_health_check=list(HealthCheck),
-        backend=BACKEND if kind == "backend" else "hypothesis",
     )
-    given = (checker.layer, config, checker.invariants)
     skip_own_constants()
     try:
         with rare_collections():
-            if kind == "binary":
-                seed(number)(endless(binary_test(*given, on_run=on_run)))()
-            else:
-                run_machine(seed(number)(machine_for(*given, on_run=on_run)), endless)
+            run_machine(seed(number)(machine), endless)
     except _StopHypothesis as over:
         last: Run[Any] = over.args[0]
         return last if last.findings else None
+    finally:
+        forget_totals(machine)  # the hunt has its own summary
     return None
 
 
-MACHINE_DRIVERS = {kind: partial(_run_hypothesis, kind) for kind in ("machine", "backend")}
-"""The drivers that run a state machine. They also take ``turns``."""
+MACHINE_DRIVERS = dict.fromkeys(("machine", "backend", "binary"), _run_machine)
+"""The driver that runs the machine, also under its former names. It also takes ``turns``."""
 
-DRIVERS: dict[str, Driver] = {
-    "explore": run_bounded_searches,
-    **MACHINE_DRIVERS,
-    "binary": partial(_run_hypothesis, "binary"),
-}
+DRIVERS: dict[str, Driver] = {"explore": run_bounded_searches, **MACHINE_DRIVERS}
 """The drivers, by name."""

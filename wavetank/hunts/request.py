@@ -15,7 +15,7 @@ from wavetank.defects.defect import Defect
 from wavetank.drivers.corpus import Corpus
 from wavetank.explore.bounds import CLUSTER_MODELS
 from wavetank.extensions import has_invariant, invariant_named, invariants_for, level_named
-from wavetank.hunts import DEFAULT_BUDGET, WALK
+from wavetank.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.configurations import ConfigConstraints, load_manifests
 from wavetank.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
@@ -192,7 +192,7 @@ class HuntRequest:
             if swarm is None
             else lambda random: constraints.try_apply(swarm(random)) or config,
             samples=samples,
-            driver=driver,
+            driver=DRIVER_ALIASES.get(driver, driver),
             keeps_config=constraints.is_explicit,
             refine=refine,
             scenarios=_plan_scenarios(layer, constraints) if swarm and not small else None,

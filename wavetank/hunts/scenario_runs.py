@@ -13,24 +13,15 @@ from attrs import frozen
 from wavetank.conditions.recording import Probes, record_conditions
 from wavetank.invariants.checker import Checker
 from wavetank.runs.run import Run, forget_initial_states
-from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.scenarios.search import FEEDBACK_PACKAGES, Outcome, ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds, shuffled_seeds
 from wavetank.scenarios.shrink import shrink_scenario
-
-FEEDBACK_PACKAGES = tuple(
-    f"wavetank.model.{name}"
-    for name in ("controllers", "scheduler", "kubelet", "machines", "client", "apiserver")
-)
-"""The packages whose conditions guide the search."""
 
 SLICE_STEPS = 2500
 """Steps of seeds in one task of a parallel hunt."""
 
 SLICE_MARGIN = 1.1
 """Factor on a task's step budget, because seeds take other steps once the model has changed."""
-
-RANK_JITTER = 3.0
-"""Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
 
 
 @frozen
@@ -45,13 +36,6 @@ class ScenarioPlan:
     adapt: Callable[[Any], Any]
     walk_share: float
     part: int | None = None
-
-
-def shuffled_seeds(random: Random) -> list[Scenario]:
-    """Return the shipped seeds in a random order that roughly follows their rank."""
-    seeds = shipped_seeds()
-    places = [(rank + 1) * random.uniform(1, RANK_JITTER) for rank in range(len(seeds))]
-    return [seeds[rank] for rank in sorted(range(len(seeds)), key=places.__getitem__)]
 
 
 @cache

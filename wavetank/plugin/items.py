@@ -41,8 +41,6 @@ _DRIVER_TEXT = {
     "walk": "wavetank's own search (--tank-driver machine uses Hypothesis)",
     "explore": "exhaustive search",
     "machine": "Hypothesis state machine",
-    "backend": "Hypothesis state machine with wavetank's backend",
-    "binary": "Hypothesis test over bytes",
 }
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
+from wavetank.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, DRIVER_NAMES, WALK
 from wavetank.hunts.budget import Budget, parse_seconds
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.invariant import LEVELS
@@ -43,6 +43,7 @@ def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
     if len(models := models - {""}) > 1:
         raise BadInput(f"--tank-model: give one of them, not {' and '.join(sorted(models))}")
     driver = get_setting(config, "driver") or WALK
+    driver = DRIVER_ALIASES.get(driver, driver)
     if driver not in DRIVER_NAMES:
         raise BadInput(
             f"--tank-driver: unknown driver {driver!r}{did_you_mean(driver, DRIVER_NAMES)}; "

@@ -30,6 +30,12 @@ from wavetank.scenarios.phrases import PhraseWriter
 from wavetank.scenarios.player import Player
 from wavetank.scenarios.seed_corpus import Scenario
 
+FEEDBACK_PACKAGES = tuple(
+    f"wavetank.model.{name}"
+    for name in ("controllers", "scheduler", "kubelet", "machines", "client", "apiserver")
+)
+"""The packages whose conditions guide the search."""
+
 FRESH_SHARE = 0.35
 """Fraction of turns that go to a newly generated cluster."""
 

@@ -10,10 +10,14 @@ import json
 from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
+from random import Random
 
 from attrs import frozen
 
 from wavetank.generation.choices import Recipe
+
+RANK_JITTER = 3.0
+"""Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
 
 SEEDS_FOLDER = Path(__file__).with_name("seeds")
 
@@ -64,3 +68,10 @@ def shipped_seeds() -> tuple[Scenario, ...]:
     """Return the shipped seeds, the most valuable first."""
     files = sorted(SEEDS_FOLDER.glob("*.jsonl"))
     return tuple(seed for path in files for seed in read_scenarios(path))
+
+
+def shuffled_seeds(random: Random) -> list[Scenario]:
+    """Return the shipped seeds in a random order that roughly follows their rank."""
+    seeds = shipped_seeds()
+    places = [(rank + 1) * random.uniform(1, RANK_JITTER) for rank in range(len(seeds))]
+    return [seeds[rank] for rank in sorted(range(len(seeds)), key=places.__getitem__)]

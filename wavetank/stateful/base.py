@@ -165,13 +165,17 @@ class ModelMachine(ScriptedMachine[W]):
         cached = vars(cls).get("_cached_setup")
         if cached is None or test is None or cached[0] is not test:
             try:
-                cached = test, set_up(cls)
+                cached = test, cls._new_setup()
             except BadInput as error:
                 cached = test, str(error)
             cls._cached_setup = cached
         if isinstance(cached[1], str):
             raise BadInput(cached[1])
         return cached[1]
+
+    @classmethod
+    def _new_setup(cls) -> Setup:
+        return set_up(cls)
 
     @classmethod
     def _default_settings(cls, base: settings) -> settings:
@@ -205,6 +209,11 @@ class ModelMachine(ScriptedMachine[W]):
     @classmethod
     def _has_own_teardown(cls) -> bool:
         return cls.teardown is not ModelMachine.teardown
+
+    @classmethod
+    def _has_assertions(cls) -> bool:
+        """Return whether code of the user's runs besides invariants, and may assert something."""
+        return cls.has_own_rules() or cls._has_own_teardown()
 
     def _fails_own_checks(self, start: Start) -> bool:
         """Return whether one of the user's invariants fails during an opening."""
@@ -335,6 +344,8 @@ class ModelMachine(ScriptedMachine[W]):
         self._play_opening()
         run, spans = self.tank, len(self._spans)
         count = self._steps_before_calm = len(run.actions)
+        finished = Run.resume(run)
+        finished.inherit(run.inherited)
 
         def record(action: Action, world: W) -> None:
             self._spans.append(Span(action, len(run.actions), len(run.actions) + 1))
@@ -357,9 +368,14 @@ class ModelMachine(ScriptedMachine[W]):
         run.set_outcome(calm.findings, calm if self._is_ending else run.calm)
         self._raise_findings()
         self._running = ""
+        finished.set_outcome((), calm)
+        self._after_recovery(finished)
+        del self._spans[spans:]
+
+    def _after_recovery(self, finished: Run[W]) -> None:
+        """Prepare for ``teardown``. ``finished`` is the run without the steps of its recovery."""
         if self._has_own_teardown():
-            if calm.actions:  # they have left the readings behind
-                run.use_checker(self._setup.unchecked, run.readings)
+            if len(self.tank.actions) > len(finished.actions):  # they left the readings behind
+                self.tank.use_checker(self._setup.unchecked, self.tank.readings)
             ModelMachine.converge(self)
             self._check_last_action()
-        del self._spans[spans:]

@@ -12,11 +12,10 @@ from random import Random
 from typing import Any
 
 from wavetank.conditions.recording import Probes, record_conditions
-from wavetank.hunts.scenario_runs import FEEDBACK_PACKAGES, shuffled_seeds
 from wavetank.invariants.checker import Checker
 from wavetank.runs.run import forget_initial_states
-from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.scenarios.search import FEEDBACK_PACKAGES, Outcome, ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds, shuffled_seeds
 
 MAX_STEPS_AHEAD = 2000
 """Most steps by which a batch exceeds those that are due.

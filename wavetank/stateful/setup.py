@@ -128,10 +128,18 @@ def _set_up(machine: Any) -> Setup:
     if machine.start_converged and not has_cluster:
         _elect_leader(layer, start)
     generates = restrictions if _generates_clusters(machine, defect) else None
-    unchecked, durations = Checker.of(layer, ()), _fault_seconds(machine, layer)
-    claims = _claims_of(machine, start.checker)
-    rows = _rows_of(start)
-    return Setup(start, *rows, StepCache(), unchecked, notes, generates, durations, claims)
+    return evolve(
+        setup_from(start),
+        notes=notes,
+        generates=generates,
+        fault_seconds=_fault_seconds(machine, layer),
+        claims=_claims_of(machine, start.checker),
+    )
+
+
+def setup_from(start: Run[Any]) -> Setup:
+    """Return the set-up whose runs all continue ``start``."""
+    return Setup(start, *_rows_of(start), StepCache(), Checker.of(start.layer, ()), ())
 
 
 def _claims_of(machine: Any, checker: Checker[Any]) -> Checker[Any] | None:

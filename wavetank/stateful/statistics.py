@@ -15,7 +15,7 @@ from wavetank.proofs.refinement import Tally, format_tally, tally_run
 from wavetank.runs.run import Run
 from wavetank.stateful.selection import is_user_declared
 from wavetank.support.errors import BadInput
-from wavetank.variants.restrictions import USER_OPERATIONS, fault_label
+from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_label
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -225,7 +225,7 @@ def totals_of(machine: Any, setup: Setup) -> Totals:
             own_invariants=names,
             unevaluated=set(names),
             own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
-            has_assertions=bool(own.rules) or machine._has_own_teardown(),
+            has_assertions=machine._has_assertions(),
         )
     return _totals[machine]
 
@@ -237,11 +237,11 @@ def _count_coverage(totals: Totals, start: Run[Any], run: Run[Any], only_own: bo
     if only_own:
         possible = tuple(filter(is_user_declared, possible))
     totals.reached |= {each.name for each in possible if each not in run.readings.unreached}
-    kinds = Counter(map(type, run.actions))
+    kinds, has_users = Counter(map(type, run.actions)), cluster_config(run.config) is not None
     for row in run.layer.rules:
         if row.action in kinds and row.fault:
             totals.faults[fault_label(row.fault)] += kinds[row.action]
-        elif row.action in kinds and row.name in _OPERATION_NAMES:
+        elif row.action in kinds and has_users and row.name in _OPERATION_NAMES:
             totals.operations[_OPERATION_NAMES[row.name]] += kinds[row.action]
 
 

@@ -8,7 +8,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.model.raft.group.driving import begin, led
-from wavetank.drivers.decode import STEP_BYTES
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.administration import (
@@ -167,17 +166,12 @@ def test_a_layer_above_brings_its_own_requests() -> None:
     assert {rule.action for rule in CONSENSUS_RULES} < {rule.action for rule in RULES}
 
 
-FIELDS = STEP_BYTES - 1
-"""Fields of an action that the binary drivers have bytes for."""
-
-
 @pytest.mark.parametrize("name", world_names())
-def test_every_rule_has_a_domain_and_a_byte_for_each_field(name: str) -> None:
+def test_every_rule_has_a_domain_for_each_field(name: str) -> None:
     layer = layer_named(name)
     world = layer.start(layer.config())
     for rule in layer.rules:
         fields = attrs.fields(rule.action)
-        assert len(fields) <= FIELDS, rule.action.kind()
         assert len(rule.domains(world)) == len(fields), rule.action.kind()
 
 
@@ -187,4 +181,4 @@ def test_domains_are_of_every_server_whatever_happens_to_be_enabled() -> None:
         values = rule.domains(group)
         assert all(values), rule.action.kind()
         assert rule.domains(begin(spares=1)) == values, "they do not depend on what has happened"
-        assert rule.pick(group, (0,) * FIELDS) == rule.action(*(each[0] for each in values))
+        assert rule.pick(group, (0,) * len(values)) == rule.action(*(each[0] for each in values))

@@ -10,7 +10,7 @@ from functools import cache
 from random import Random
 from typing import Any
 
-from wavetank.drivers.decode import STEP_BYTES, ActionTable
+from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.drivers.random_walk import draw_swarm_weights
 from wavetank.model.world import Model
 from wavetank.worlds import layer_named, world_names
@@ -35,20 +35,15 @@ def random_worlds(
     start = layer.start(layer.config() if config is None else config)
     yield start
     for _ in range(walks):
-        menu = ActionTable.of(layer, draw_swarm_weights(layer, random, start))
-        world, taken = start, 0
-        for _ in range(length * 40):
-            chosen = menu.pick(
-                world, random.getrandbits(8 * STEP_BYTES).to_bytes(STEP_BYTES, "big")
-            )
-            if chosen is None or chosen[0].why_not(world, chosen[1]) is not None:
-                continue
+        sampler = ActionSampler(layer, draw_swarm_weights(layer, random, start))
+        world = start
+        for taken in range(1, length + 1):
+            chosen, _ = sampler.draw(world, random.random, 1000)
+            if chosen is None:
+                break
             world = layer.step(world, chosen[1]).world
-            taken += 1
             if taken % every == 0:
                 yield world
-            if taken == length:
-                break
 
 
 @cache

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.drivers.decode import STEP_BYTES, ActionTable
+from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action, Model, Transition
 from wavetank.model.worlds.full import FULL
@@ -20,17 +20,13 @@ def small_steps(
 ) -> Iterator[tuple[Any, Action, Transition[Any]]]:
     """The small steps of a random walk and of a fair round after it, each with the world before."""
     random, world = Random(seed), layer.start(layer.config())
-    menu = ActionTable.of(
-        layer, {rule.name: rule.weight for rule in layer.rules if rule.allowed(world)}
-    )
+    sampler = ActionSampler(layer)
 
     def chosen() -> Iterator[Action]:
-        for _ in range(draws):
-            picked = menu.pick(
-                world, random.getrandbits(8 * STEP_BYTES).to_bytes(STEP_BYTES, "big")
-            )
-            if picked is not None and layer.why_not(world, picked[1]) is None:
-                yield picked[1]
+        left = float(draws)
+        while (drawn := sampler.draw(world, random.random, left))[0] is not None:
+            left -= drawn[1] + 1
+            yield drawn[0][1]
         for _ in range(3):
             yield from layer.calm(world)
 
@@ -41,7 +37,7 @@ def small_steps(
                 world = moved.world
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.parametrize("seed", [2, 3, 4])
 @pytest.mark.parametrize("layer", [KUBE, FULL], ids=["kube", "full"])
 def test_a_step_makes_one_write_and_brings_it(layer: Model[Any], seed: int) -> None:
     writes, hidden = 0, []

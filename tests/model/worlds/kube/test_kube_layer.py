@@ -9,7 +9,7 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from wavetank.drivers.decode import ActionTable
+from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.digest import digest
 from wavetank.model.frozen_map import FrozenMap
@@ -26,14 +26,15 @@ CONFIG = evolve(
 )
 
 
-def walk(seed: int, draws: int = 400):
+def walk(seed: int, draws: float = 400):
     """Worlds of a random walk, each with the action that is about to be taken."""
-    random, menu = Random(seed), ActionTable.of(KUBE)
+    random, sampler = Random(seed), ActionSampler(KUBE)
     world = KUBE.start(CONFIG)
-    for _ in range(draws):
-        chosen = menu.pick(world, random.getrandbits(40).to_bytes(5, "big"))
-        if chosen is None or chosen[0].why_not(world, chosen[1]) is not None:
-            continue
+    while True:
+        chosen, rejected = sampler.draw(world, random.random, draws)
+        if chosen is None:
+            break
+        draws -= rejected + 1
         yield world, chosen[1]
         world = KUBE.step(world, chosen[1]).world
     yield world, None

@@ -1,10 +1,7 @@
-"""Decoding of small integers into actions, independently of what is enabled.
+"""The former binary driver's decoding of bytes into actions.
 
-The first number selects the kind of action from a table in which each kind has slots in proportion
-to its weight; slot 0 is a no-op. The other numbers select the field values. A number's meaning does
-not depend on what is enabled or in flight, so a shrinker can delete steps without changing the
-meaning of later ones. The exception is an open domain: there the number selects one of the existing
-names, and the action stores that name.
+A step's first byte selects the kind of action by weight, or nothing if it is 0. The other bytes
+select the field values.
 """
 
 from __future__ import annotations
@@ -15,6 +12,7 @@ from typing import Any, Generic, TypeVar
 from attrs import frozen
 
 from wavetank.model.world import Action, Model, Row
+from wavetank.runs.run import Run
 
 W = TypeVar("W")
 
@@ -57,3 +55,12 @@ class ActionTable(Generic[W]):
 def split_into_steps(data: bytes) -> list[bytes]:
     """Split ``data`` into steps of :data:`STEP_BYTES` bytes, dropping an incomplete last one."""
     return [data[i : i + STEP_BYTES] for i in range(0, len(data) - STEP_BYTES + 1, STEP_BYTES)]
+
+
+def run_bytes(run: Run[Any], menu: ActionTable[Any], data: bytes) -> Run[Any]:
+    """Take the steps that ``data`` encodes, skipping disabled actions."""
+    for chunk in split_into_steps(data):
+        chosen = menu.pick(run.world, chunk)
+        if chosen and chosen[0].why_not(run.world, chosen[1]) is None and run.take(*chosen):
+            break
+    return run

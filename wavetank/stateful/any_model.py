@@ -1,0 +1,137 @@
+"""Builds the machine from a model, a configuration and invariants, instead of from options."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Any, ClassVar, NoReturn
+
+from attrs import evolve
+from hypothesis import settings
+from hypothesis import strategies as st
+from hypothesis.control import current_build_context, currently_in_test_context
+from hypothesis.stateful import run_state_machine_as_test
+
+from wavetank.compat.imports import warn_deprecated
+from wavetank.drivers.corpus import read_corpus, sequences_for
+from wavetank.drivers.entry_point import register
+from wavetank.drivers.pool import RunPool
+from wavetank.drivers.scripted_machine import violation_of
+from wavetank.drivers.scripts import Failure
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Invariant
+from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.model.same import once
+from wavetank.model.world import Action, Model, Row
+from wavetank.runs.run import Run
+from wavetank.runs.shrink import shrink
+from wavetank.stateful.base import ModelMachine
+from wavetank.stateful.setup import Setup, setup_from
+
+register()  # needed when Hypothesis's plugin loading is disabled
+
+
+def _ignore(run: Run[Any]) -> None:
+    pass
+
+
+@once
+def _openings(start: Run[Any], folder: Path) -> list[tuple[Action, ...]]:
+    """Return a corpus's counterexample if one still fails, and otherwise all its sequences."""
+    sequences = sequences_for(read_corpus(folder, start.layer.name), start.layer, start.config)
+    runs = [RunPool[Any](Random(0)).follow(Run.resume(start), each) for each in sequences]
+    failing = [run for run in runs if run.findings]
+    return [tuple(run.actions) for run in failing[:1] or (start, *runs)]
+
+
+class AnyModelMachine(ModelMachine[Any]):
+    """The base of the classes that :func:`machine_for` returns, with its arguments."""
+
+    layer: ClassVar[Model[Any]]
+    layer_config: ClassVar[Any]
+    checker: ClassVar[Checker[Any]]
+    corpus: ClassVar[Path | None]
+    on_run: staticmethod[[Run[Any]], None]
+
+    default_rules = 20
+
+    def __init__(self) -> None:
+        super().__init__()
+        if self.corpus is not None and currently_in_test_context() and not self._is_replay:
+            openings = _openings(self._setup.start, self.corpus)
+            self._opening = current_build_context().data.draw(st.sampled_from(openings))
+
+    @classmethod
+    def _new_setup(cls) -> Setup:
+        return setup_from(Run(cls.layer, cls.layer_config, cls.checker))
+
+    @classmethod
+    def _has_assertions(cls) -> bool:
+        return cls.on_run is not _ignore or super()._has_assertions()
+
+    def is_enabled(self, number: int) -> bool:
+        """Return whether the model's rule ``number`` has an enabled action."""
+        return self._any_enabled([self.layer.rules[number]])
+
+    def act(self, row: Row[Any], action: Action) -> None:
+        """Take one step. If it violates an invariant, raise that invariant's exception."""
+        self._begin_script()
+        self._advance(action)
+
+    def __getattr__(self, name: str) -> Any:
+        """Give each kind of action a method, as in ``state.time_out(action=TimeOut(1))``."""
+        for row in type(self).layer.rules:
+            if row.name.replace(".", "_") == name.removesuffix("_"):
+                return partial(self.act, row)
+        raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}")
+
+    def _after_recovery(self, finished: Run[Any]) -> None:
+        if not self._is_replay:
+            self.on_run(finished)
+
+    def _report_failure(self, found: Failure) -> NoReturn:
+        self.on_run(found.run)
+        super()._report_failure(found)
+
+    def _shrink(self, found: Failure) -> Failure:
+        """Without the user's code the run is only actions, and is shrunk and saved as a hunt's."""
+        if self._definitions.rules or self._definitions.invariants or not found.is_built_in:
+            return super()._shrink(found)
+        return evolve(found, error=violation_of(shrink(found.run, canonical=True).run))
+
+
+@keyword_aliases(layer="model")
+def machine_for(
+    model: Model[Any],
+    config: Any,
+    invariants: Sequence[Invariant],
+    *,
+    corpus: str | Path | None = None,
+    on_run: Callable[[Run[Any]], None] = _ignore,
+) -> type[AnyModelMachine]:
+    """Return a ``ModelMachine`` for any model; its ``TestCase`` is an ordinary Hypothesis test.
+
+    ``corpus`` is a directory written by ``wavetank hunt --corpus``, with whose sequences runs
+    begin. ``on_run`` is called with each finished run.
+    """
+    body = {
+        "model": model.name,
+        "layer": model,
+        "layer_config": config,
+        "checker": Checker.of(model, invariants),
+        "corpus": None if corpus is None else Path(corpus),
+        "on_run": staticmethod(on_run),
+        "__doc__": f"The {model.name} model, driven by Hypothesis.",
+    }
+    return type(f"{model.name.capitalize()}Machine", (AnyModelMachine,), body)
+
+
+def run_machine(
+    machine: type[ModelMachine[Any]], wanted: settings | None = None, *, settings: Any = None
+) -> None:
+    """Run a state machine as a test, outside pytest. ``settings`` is a deprecated ``wanted``."""
+    if settings is not None:
+        warn_deprecated("run_machine(settings)", "wanted")
+    run_state_machine_as_test(machine, settings=wanted or settings)
