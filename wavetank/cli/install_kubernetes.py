@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import shlex
 from pathlib import Path
 from typing import Any
@@ -44,7 +45,8 @@ def run(options: argparse.Namespace) -> int:
     installer = find_installer()
     with status("searching conda-forge") as update:
         version = choose_version(installer, options.release)
-        folder = (options.into or Path(f"kubernetes-{version}")).expanduser()
+        # Unlike Path.expanduser, this leaves an unknown `~user` as it is.
+        folder = Path(os.path.expanduser(options.into or f"kubernetes-{version}"))  # noqa: PTH111
         update(f"installing Kubernetes {version}")
         release = install(installer, version, folder)
     print_line(f"Kubernetes {release.version} is installed in {folder}. Next, run:")

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+from contextlib import suppress
 from pathlib import Path
 
 from wavetank.real.releases import OLDEST_MINOR, Release, find_release
@@ -16,6 +17,7 @@ from wavetank.support.watchdog import watched_folder
 INSTALLERS = ("micromamba", "mamba", "conda")
 PACKAGE = "kubernetes-server"
 _CHANNEL = ("--override-channels", "--channel", "conda-forge")
+_OTHER_FOLDER = "choose another folder with --into"
 
 
 def find_installer() -> str:
@@ -61,44 +63,40 @@ def _available_versions(installer: str) -> list[str]:
     )
 
 
-def installed_release(folder: Path) -> Release | None:
+def _installed_release(folder: Path) -> Release | None:
     """Return the release in a folder, or None if it is absent or empty. Reject other content."""
     try:
         if not os.path.lexists(folder) or not any(folder.iterdir()):
             return None
         return find_release(folder)
     except (OSError, BadInput):
-        raise BadInput(
-            f"{folder} exists and holds no usable release; choose another folder with --into"
-        ) from None
+        raise BadInput(f"{folder} exists and holds no usable release; {_OTHER_FOLDER}") from None
 
 
 def install(installer: str, version: str, folder: Path) -> Release:
     """Install a version into a folder, unless it is there already. Never replace other content."""
-    if release := installed_release(folder):
+    if release := _installed_release(folder):
         if release.version != version:
             raise BadInput(
-                f"{folder} holds Kubernetes {release.version}, not {version}; "
-                "choose another folder with --into"
+                f"{folder} holds Kubernetes {release.version}, not {version}; {_OTHER_FOLDER}"
             )
         return release
-    existed, prefix = folder.exists(), folder.resolve()
-    command = [installer, "create", "--yes", "--quiet", "--prefix", str(prefix), *_CHANNEL]
+    existed, prefix = folder.exists(), folder.absolute()
     try:
-        prefix.mkdir(parents=True, exist_ok=True)
-        prefix.rmdir()  # some installers refuse a folder that exists
+        # An empty environment, because some installers' `create` refuses a folder that exists.
+        (prefix / "conda-meta").mkdir(parents=True)
+        (prefix / "conda-meta" / "history").touch()
     except OSError as error:
-        raise BadInput(
-            f"cannot create {folder}: {error.strerror}; choose another with --into"
-        ) from None
+        raise BadInput(f"cannot write to {folder}: {error.strerror}; {_OTHER_FOLDER}") from None
+    command = [installer, "install", "--yes", "--quiet", "--prefix", str(prefix), *_CHANNEL]
     try:
         with watched_folder("wavetank-install-") as logs:
             name = Path(installer).name
             with Process(name, [*command, f"{PACKAGE}=={version}"], logs / "log") as process:
                 process.wait()
         return find_release(folder)
-    except BaseException:
-        shutil.rmtree(prefix, ignore_errors=True)  # a partial installation would block the next
-        if existed:
-            prefix.mkdir(exist_ok=True)
+    except BaseException:  # a partial installation would block the next one
+        for each in list(prefix.iterdir()) if existed else [prefix]:
+            with suppress(OSError):
+                shutil.rmtree(each) if each.is_dir() and not each.is_symlink() else each.unlink()
         raise

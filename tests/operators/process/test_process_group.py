@@ -1,6 +1,7 @@
 """What an operator process inherits, and that none of its processes survives."""
 
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -87,3 +88,34 @@ def test_no_process_outlives_the_hunt(tmp_path, number, code):
             process.send_signal(number)
     assert process.returncode == code
     eventually(lambda: are_gone(pids))
+
+
+FORKED = """
+import os, pathlib, sys
+from wavetank.operators.process.group import ProcessGroup
+home = pathlib.Path(sys.argv[1])
+def start(name):
+    group = ProcessGroup(name, ["sleep", "600"], home, "http://127.0.0.1:1")
+    group.start()
+    (home / name).write_text(str(group.pid))
+start("parent")
+if not os.fork():
+    sys.exit()  # its exit handlers must leave the parent's program registered
+os.wait()
+if not os.fork():
+    start("worker")
+    print(os.getpid(), flush=True)
+sys.stdin.read()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("killed", "other"), [("parent", "worker"), ("worker", "parent")])
+def test_programs_end_with_the_fork_that_started_them(tmp_path, killed, other):
+    command = [sys.executable, "-c", FORKED, str(tmp_path)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as parent:
+        pids = {"parent": parent.pid, "worker": int(parent.stdout.readline())}
+        os.kill(pids[killed], signal.SIGKILL)
+        eventually(lambda: are_gone(tmp_path / killed))
+        assert not are_gone(tmp_path / other)
+    eventually(lambda: are_gone(tmp_path / other))

@@ -165,6 +165,7 @@ class ControlledClock(Clock):
                 return None
             calls[thread] = call
         polls = [(_timeout(call), t) for t, call in calls.items() if call[0] in _EPOLL_WAITS]
+        # Go's monitor thread naps in nanosleep. Without a poller, a nap is a pause in some work.
         others = {call[0] for call in calls.values()}.difference(_EPOLL_WAITS, _PARKED)
         is_blocked = bool(others - {_NANOSLEEP})  # a goroutine waits for a child or a pipe
         if is_blocked and not self._program.is_asleep:
@@ -172,7 +173,7 @@ class ControlledClock(Clock):
         if (others and not polls and not is_blocked) or self._cpu_time() != cpu_time:
             return None
         timer, self._watched = min(polls, default=(inf, ""))
-        if polls and not is_blocked:
+        if len(polls) == 1 and not is_blocked:
             self._last_idle = cpu_time, timer
         return cpu_time, timer
 
@@ -270,6 +271,11 @@ def _go_binary(name: str, environment: Mapping[str, str]) -> str:
             "a controlled clock needs Linux on x86-64; run wavetank on such a machine"
         )
     path = shutil.which(name, path=environment.get("PATH")) or name
+    if Path(path).name == "go":
+        raise UncontrollableError(
+            "`go run` starts the program as a child of its own; for a controlled clock, build it "
+            "with `go build` and give the binary as the command"
+        )
     header = b""
     with suppress(OSError, ValueError, OverflowError, struct.error), Path(path).open("rb") as file:
         header = file.read(64)
