@@ -68,21 +68,25 @@ class Kind(Enum):
 
 
 class Level(Enum):
-    """What a violation means. The folder of the invariant's module determines it.
+    """What a violation means. Except for anomalies, the folder of the module determines it.
 
     - ``GUARANTEE``: holds for any correct implementation, and reads no private state.
     - ``REFERENCE``: compares a component with upstream's algorithm (``invariants/reference/``).
-    - ``CUSTOM``: a claim about the user's code: the user's invariants, and ``invariants/own/``.
+    - ``CUSTOM``: a claim about the user's code or manifests: the user's invariants,
+      ``invariants/own/`` and ``invariants/operations/``.
+    - ``ANOMALY``: a claim that users may assume, and that the real system does not keep. With its
+      excuse (``unless``) the claim is true again, and has the level of its folder.
     """
 
     GUARANTEE = "guarantee"
     REFERENCE = "reference"
     CUSTOM = "custom"
+    ANOMALY = "anomaly"
 
     @property
     def selector(self) -> str:
         """Return the word that selects the invariants of this level in options."""
-        return "guarantees" if self is Level.GUARANTEE else self.value
+        return {Level.GUARANTEE: "guarantees", Level.ANOMALY: "anomalies"}.get(self, self.value)
 
     @property
     def label(self) -> str:
@@ -94,10 +98,11 @@ _LEVEL_LABELS = {
     Level.GUARANTEE: "guarantee",
     Level.REFERENCE: "reference check (a deviation from upstream's algorithm, perhaps harmless)",
     Level.CUSTOM: "custom invariant",
+    Level.ANOMALY: "anomaly (a claim that users may assume, but the real system does not keep)",
 }
 
-LEVELS = {level.selector: level for level in Level}
-"""The levels, by the word that selects them."""
+LEVELS = {level.selector: level for level in Level if level is not Level.ANOMALY}
+"""The levels that a run can select, by their words. An anomaly is selected by its id instead."""
 
 
 class InvariantViolation(AssertionError):
@@ -185,12 +190,26 @@ class Invariant:
 
     @property
     def level(self) -> Level:
-        """Return whether this is a guarantee, a reference check or a claim about users' code."""
+        """Return what a violation of this form means (see :meth:`in_hunt_for`)."""
         module = self.module
-        if module.startswith(_REFERENCE_PREFIXES):
-            return Level.REFERENCE
         is_built_in = module.startswith("wavetank.") and not module.startswith(_CUSTOM_PREFIX)
-        return Level.GUARANTEE if is_built_in else Level.CUSTOM
+        if not is_built_in or self.component in _COMPONENTS_ABOUT_MANIFESTS:
+            return Level.CUSTOM
+        if self.anomaly and self.unless is None:
+            return Level.ANOMALY
+        return Level.REFERENCE if module.startswith(_REFERENCE_PREFIXES) else Level.GUARANTEE
+
+    @property
+    def level_label(self) -> str:
+        """Return the level as a failure prints it."""
+        if self.anomaly and self.level in (Level.GUARANTEE, Level.REFERENCE):
+            return f"{self.level.label} in runs without the cause of anomaly {self.anomaly}"
+        return self.level.label
+
+    @property
+    def unexcused(self) -> Invariant:
+        """Return the claim itself: this invariant, without the excuse for its anomaly."""
+        return _without_excuse(self) if self.anomaly else self
 
     @property
     def private_read(self) -> str | None:
@@ -254,6 +273,7 @@ _BUILTIN_PACKAGE_PREFIX = "wavetank.invariants."
 """Module name prefix of the built-in invariants."""
 
 _COMPONENTS_WITH_SECONDS = ("kube", "network", "full")
+_COMPONENTS_ABOUT_MANIFESTS = ("operations", "traffic")
 _REFERENCE_PREFIXES = (f"{_BUILTIN_PACKAGE_PREFIX}reference.", "wavetank.proofs.")
 _CUSTOM_PREFIX = f"{_BUILTIN_PACKAGE_PREFIX}own."
 

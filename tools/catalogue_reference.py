@@ -31,7 +31,7 @@ def _invariant_row(entry: InvariantEntry) -> tuple[str, ...]:
     if proved := PROVED_PARTS.get(invariant.name):
         note += f" [Proved](../proofs.md) in part: {prose(proved.describe())}."
     summary = prose(summary_of(invariant.doc)) + note
-    level = "" if invariant.kind is Kind.SOMETIMES else invariant.level.value
+    level = "" if invariant.kind is Kind.SOMETIMES else invariant.unexcused.level.value
     return f"`{invariant.name}`", level, invariant.kind.value, summary, prose(invariant.source)
 
 

@@ -107,7 +107,9 @@ GUARANTEES = {
 
 def _cell(invariant: Invariant) -> str:
     note = f" *(violated by {invariant.anomaly})*" if invariant.anomaly else ""
-    is_reference = invariant.level is Level.REFERENCE and invariant.kind is not Kind.SOMETIMES
+    is_reference = (
+        invariant.unexcused.level is Level.REFERENCE and invariant.kind is not Kind.SOMETIMES
+    )
     return f"`{invariant.name}`{' (reference check)' if is_reference else ''}{note}"
 
 

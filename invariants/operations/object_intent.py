@@ -16,7 +16,6 @@ from wavetank.invariants.operations.rollouts_and_drains import (
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
-from wavetank.invariants.visibility import public_fact
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -255,7 +254,6 @@ def service_request_reaches_listening_pod(
     yield from (seen.sentence() for seen in observed if seen.outcome.fate != ANSWERED)
 
 
-@public_fact
 def _resolves(plane: ControlPlane, name: str) -> bool:
     """Return whether cluster DNS would answer a query for the name."""
     return looked_up(plane.view(CLUSTER_DNS), name) is not None

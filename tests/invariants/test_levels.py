@@ -9,6 +9,7 @@ import pytest
 from tests.paths import ROOT
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget
+from wavetank.hunts.harm import search_for_harm
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants import ghost, trigger
 from wavetank.invariants.checker import Checker
@@ -120,7 +121,8 @@ def test_a_guarantee_may_read_objects_responses_and_public_facts():
 def test_no_built_in_guarantee_is_refused(name):
     layer = layer_named(name)
     checker = Checker.of(layer, invariants_for(layer, None))
-    assert any(each.level is Level.GUARANTEE for each in checker.invariants)
+    is_about_manifests = {each.name for each in layer.components} <= {"operations", "traffic"}
+    assert any(each.level is Level.GUARANTEE for each in checker.invariants) != is_about_manifests
 
 
 def test_few_public_facts_are_declared_outside_their_module():
@@ -129,7 +131,7 @@ def test_few_public_facts_are_declared_outside_their_module():
     functions = [getattr(each, "fold", each) for each in public_facts.values()]
     functions = list(filter(callable, functions))
     elsewhere = {f.__name__ for f in functions if not f.__module__.endswith(".public_facts")}
-    assert elsewhere == {"_resolves", "reads", "stores_to_converge"}
+    assert elsewhere == {"reads", "stores_to_converge"}
 
 
 def test_a_reference_check_belongs_to_the_component_that_it_mirrors():
@@ -190,10 +192,31 @@ def test_a_failure_shows_its_level(wavetank):
 
 
 def test_the_page_and_pytest_show_the_level_of_a_reference_check():
-    trace = read_trace(next((ROOT / "traces").glob("kube-B2-*")))
+    trace = read_trace(next((ROOT / "traces").glob("kube-B1-*")))
     assert describe_outcome(trace, Focus.of(trace))["level"].startswith("reference check")
     assert format_counterexample(trace)[-1].startswith("  level: reference check")
 
 
 def test_a_machines_own_invariant_is_custom_in_a_replay():
     assert machine_check("web_is_available").level is Level.CUSTOM
+
+
+@pytest.mark.parametrize("anomaly", ["kube-B2", "kube-K1", "kube-C3", "raft-R10"])
+def test_a_violated_anomaly_is_neither_a_guarantee_nor_a_deviation(anomaly):
+    trace = read_trace(next((ROOT / "traces").glob(f"{anomaly}-*")))
+    assert format_counterexample(trace)[-1].startswith("  level: anomaly (a claim that users")
+    assert search_for_harm(trace) is None
+
+
+def test_an_excused_anomaly_has_the_level_of_its_folder():
+    excused = {each.anomaly: each for each in invariants_for(KUBE)}
+    assert excused["C3"].level_label == "guarantee in runs without the cause of anomaly C3"
+    assert excused["K1"].level is Level.REFERENCE
+
+
+def test_the_listing_marks_anomalies(wavetank):
+    rows = json.loads(wavetank("invariants", "--model", "kube", "--format", "json").stdout)
+    assert all((row["level"] == "anomaly") == bool(row["anomaly"]) for row in rows)
+    is_public = {row["invariant_name"]: row["reads_only_public_state"] for row in rows}
+    assert is_public["preemption_respects_pdbs"] and not is_public["leader_is_always_unique"]
+    assert "[anomaly R10]" in wavetank("invariants", "anomalies", "--model", "raft").stdout

@@ -24,7 +24,7 @@ from wavetank.defects.bank import all_defects, defect_named, is_applicable_to
 from wavetank.defects.defect import Anomaly, Defect
 from wavetank.explore.bounds import action_labels, default_settings
 from wavetank.extensions import load_extensions
-from wavetank.invariants.invariant import LEVELS, Invariant, Kind, Level
+from wavetank.invariants.invariant import Invariant, Kind, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.proofs import PROVED_PARTS
 from wavetank.invariants.renamed import name_list_keys, present_name, released_name
@@ -75,7 +75,8 @@ def add_to(commands: Any) -> None:
         "names",
         nargs="*",
         metavar="INVARIANT",
-        help="Show these invariants in full, or list a level: guarantees, reference or custom",
+        help="Show these invariants in full, or list a level: guarantees, reference, custom or "
+        "anomalies",
     )
     add_model_option(invariants, "List only the invariants of this model", old=["--world"])
     invariants.add_argument(
@@ -174,8 +175,8 @@ def _print_model_overview(worlds: Sequence[World]) -> None:
 def list_invariants(options: argparse.Namespace) -> int:
     """List the invariants."""
     load_extensions(options.extensions)
-    levels = {LEVELS[name] for name in options.names if name in LEVELS}
-    names = [name for name in options.names if name not in LEVELS]
+    levels = {level.selector: level for level in Level if level.selector in options.names}
+    names = [name for name in options.names if name not in levels]
     if options.model is not None:
         entries = all_invariants([options.model])
     else:
@@ -183,7 +184,7 @@ def list_invariants(options: argparse.Namespace) -> int:
     selected = _filter_by_component(list(entries.values()), options.component)
     if options.names:
         known = {entry.invariant.name: entry for entry in selected}
-        selected = [entry for entry in selected if _level_of(entry.invariant) in levels]
+        selected = [entry for entry in selected if _level_of(entry.invariant) in levels.values()]
         selected += [_entry_named(name, known) for name in names]
     if options.format == "json":
         return _print_json(map(_invariant_to_json, selected))
@@ -205,13 +206,14 @@ def list_invariants(options: argparse.Namespace) -> int:
 
 def _level_of(invariant: Invariant) -> Level | None:
     """Return the invariant's level, or None for a coverage target, which gives no verdict."""
-    return None if invariant.kind is Kind.SOMETIMES else invariant.level
+    return None if invariant.kind is Kind.SOMETIMES else invariant.unexcused.level
 
 
 def _marks(invariant: Invariant) -> str:
-    reference = "[reference] " if _level_of(invariant) is Level.REFERENCE else ""
+    marks = {Level.REFERENCE: "[reference] ", Level.ANOMALY: f"[anomaly {invariant.anomaly}] "}
+    level = _level_of(invariant)
     proved = PROVED_PARTS.get(invariant.name)
-    return reference + (f"{proved.mark()} " if proved else "")
+    return (marks.get(level, "") if level else "") + (f"{proved.mark()} " if proved else "")
 
 
 def _entry_named(name: str, known: Mapping[str, InvariantEntry]) -> InvariantEntry:
@@ -234,6 +236,8 @@ def _invariant_to_json(entry: InvariantEntry) -> dict[str, Any]:
         "subcomponent": subcomponent_of(invariant),
         "kind": invariant.kind.value,
         "level": level.value if (level := _level_of(invariant)) else None,
+        "anomaly": invariant.anomaly or None,
+        "reads_only_public_state": invariant.unexcused.is_public,
         "says": invariant.doc,
         "source": invariant.source,
         "models": list(entry.models),
@@ -250,6 +254,7 @@ def _describe_invariant(entry: InvariantEntry) -> dict[str, str]:
         "": " ".join(invariant.doc.split()).replace("``", "`"),
         "kind": f"{invariant.kind.value} ({KIND_MEANINGS[invariant.kind]})",
         "level": level.label if (level := _level_of(invariant)) else "",
+        "anomaly": invariant.anomaly,
         "component": component_path(invariant),
         "models": ", ".join(entry.models),
         "source": invariant.source,

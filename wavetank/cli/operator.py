@@ -235,7 +235,7 @@ def print_violation(name: str, evidence: Sequence[str]) -> None:
     print_line(f"{name} is violated: {invariant.doc}", style="bold red")
     for sentence in evidence:
         print_line(f"    {sentence}")
-    print_line(f"  level: {invariant.level.label}")
+    print_line(f"  level: {invariant.level_label}")
 
 
 def result_to_json(result: Any, kept: SaveResult) -> dict[str, Any]:

@@ -94,4 +94,4 @@ def format_run(violation: InvariantViolation) -> list[str]:
     lines.append(f"  {violation.name}:")
     lines += [f"    {sentence}" for sentence in violation.evidence]
     violated = (each.invariant for each in run.findings if each.invariant.name == violation.name)
-    return [*lines, *(f"  level: {each.level.label}" for each in violated)]
+    return [*lines, *(f"  level: {each.level_label}" for each in violated)]

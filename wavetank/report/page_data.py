@@ -24,7 +24,7 @@ from wavetank.report.timeline import FATE_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
 from wavetank.runs.run import state_after
 from wavetank.traces.drift import DriftDetector
-from wavetank.traces.replay import ReplayResult, defect_of, level_of, replay
+from wavetank.traces.replay import ReplayResult, defect_of, level_label_of, replay
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import needs_users_code
 from wavetank.variants.restrictions import USER_OPERATIONS
@@ -57,7 +57,7 @@ def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
     return {
         "layer": trace.layer,
         "invariant": trace.invariant,
-        "level": "" if trace.verdict == "held" else level_of(trace).label,
+        "level": "" if trace.verdict == "held" else level_label_of(trace),
         "says": own_check or ("" if invariant is None else invariant.doc),
         "finalCalls": list(timeline.final_calls),
         "source": "" if invariant is None else invariant.source,

@@ -14,7 +14,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.report.configuration import format_configuration
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
-from wavetank.traces.replay import ReplayStep, defect_of, level_of, replay_steps
+from wavetank.traces.replay import ReplayStep, defect_of, level_label_of, replay_steps
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import needed_extensions
 from wavetank.views import scene_of
@@ -57,7 +57,7 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
         *steps,
         f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:",
         *(f"    {sentence}" for sentence in trace.evidence),
-        *([] if trace.verdict == "held" else [f"  level: {level_of(trace).label}"]),
+        *([] if trace.verdict == "held" else [f"  level: {level_label_of(trace)}"]),
     ]
 
 

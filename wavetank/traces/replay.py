@@ -259,14 +259,26 @@ def is_checked_elsewhere(trace: Trace) -> bool:
     return needs_users_code(trace) and not has_invariant(trace.layer, trace.invariant)
 
 
+def _checked_form(trace: Trace) -> Invariant | None:
+    """Return a trace's invariant as it was checked, or None if only the user's code has it."""
+    if is_checked_elsewhere(trace):
+        return None
+    try:
+        return invariant_named(layer_named(trace.layer), trace.invariant, trace.defect)
+    except BadInput:
+        return None
+
+
 def level_of(trace: Trace) -> Level:
     """Return the level of a trace's invariant. One that only the user's code has is custom."""
-    if is_checked_elsewhere(trace):
-        return Level.CUSTOM
-    try:
-        return invariant_named(layer_named(trace.layer), trace.invariant).level
-    except BadInput:
-        return Level.CUSTOM
+    invariant = _checked_form(trace)
+    return Level.CUSTOM if invariant is None else invariant.level
+
+
+def level_label_of(trace: Trace) -> str:
+    """Return that level as a failure prints it."""
+    invariant = _checked_form(trace)
+    return Level.CUSTOM.label if invariant is None else invariant.level_label
 
 
 def _run_full_calm_phase(trace: Trace, layer: Model[Any]) -> CalmResult[Any] | None:
