@@ -14,6 +14,7 @@ from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.drivers.argument_shrinking import shrink_arguments
 from wavetank.drivers.machine_traces import attach_trace
+from wavetank.drivers.script_replay import rerun
 from wavetank.drivers.scripts import Call, Failure, Script, shrink_entries
 from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.checker import Checker, CheckerState
@@ -55,7 +56,7 @@ def shrink_failure(machine: ScriptedMachine[Any], found: Failure) -> Failure:
 
     def repeat(script: Script) -> Failure | None:
         session.known.executed += 1
-        again = machine._rerun(script, session)
+        again = rerun(machine, script, session)
         return again if again is not None and again.is_like(found) else None
 
     def attempt(entries: Iterable[Action | Call]) -> tuple[Action | Call, ...] | None:
@@ -75,7 +76,7 @@ def shrink_failure(machine: ScriptedMachine[Any], found: Failure) -> Failure:
         if repr(simpler) != repr(entries):
             entries = shrink_entries(attempt(simpler) or entries, attempt, steps_left())
         script = evolve(found.script, entries=entries)
-        best = machine._rerun(_with_simplest_start(machine, script, repeat)) or found
+        best = rerun(machine, _with_simplest_start(machine, script, repeat)) or found
     else:
         found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
     attach_trace(best, machine._defect_id())

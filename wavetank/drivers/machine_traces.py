@@ -23,6 +23,7 @@ from wavetank.drivers.rule_arguments import (
 )
 from wavetank.drivers.scripts import Call, Failure, InvalidScript, Script, Span
 from wavetank.extensions import Extension, extensions_needed_by, loaded_extensions
+from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.invariants.plurals import format_count
@@ -108,7 +109,7 @@ def _objects_read(failure: Failure) -> tuple[str, ...]:
         function and function.__module__.startswith("wavetank.")
     ):
         return ()
-    state = getattr(run.world, "plane", run.world) if function else run.world
+    state = plane_of(run.world) if function else run.world
     # A class that needs arguments, or whose runs do not repeat, gets a trace without emphasis.
     with (
         recording_reads(state, getattr(function, "__name__", failure.name)) as names,

@@ -3,6 +3,7 @@
 Every rule and invariant of a subclass is wrapped, so that any failure is handled alike, whether a
 built-in invariant or the user's ``assert`` raised it. The script is shrunk on new instances of the
 machine, and the shrunk run's exception is raised with its trace attached as ``wavetank_trace``.
+``script_replay.py`` runs those instances.
 """
 
 from __future__ import annotations
@@ -11,33 +12,30 @@ import dataclasses
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
 from functools import partial, wraps
 from inspect import getclosurevars, isfunction
 from typing import Any, ClassVar, Generic, NoReturn, Self, TypeVar
-from unittest import SkipTest
 
 from attrs import frozen
 from hypothesis import settings
 from hypothesis.control import current_build_context, currently_in_test_context
-from hypothesis.errors import HypothesisException, InvalidDefinition, UnsatisfiedAssumption
-from hypothesis.stateful import Bundle, RuleBasedStateMachine
+from hypothesis.errors import InvalidDefinition
+from hypothesis.stateful import RuleBasedStateMachine
 
 from wavetank.drivers.machine_shrinking import (
-    ShrinkSession,
     shrink_failure,
     stop_hypothesis_shrinking,
     without_shrinking,
 )
 from wavetank.drivers.machine_traces import replay_on_machine, shrink_on_machine
-from wavetank.drivers.overhead import forget_targets
-from wavetank.drivers.own_invariants import OwnInvariants, deadlines_of, is_failed_assertion
-from wavetank.drivers.scripts import Call, Failure, InvalidScript, Script, Span
+from wavetank.drivers.own_invariants import OwnInvariants, deadlines_of
+from wavetank.drivers.script_replay import REPLAYED, follow, replaying
+from wavetank.drivers.scripts import Call, Failure, Script, Span, is_failure
 from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.model.world import Action
-from wavetank.runs.run import Run, why_not_enabled
+from wavetank.runs.run import Run
 from wavetank.support.errors import BadInput
 from wavetank.traces.machines import register_machine
 from wavetank.traces.replay import ReplayResult
@@ -45,15 +43,6 @@ from wavetank.traces.trace import Trace
 
 W = TypeVar("W")
 T = TypeVar("T")
-
-_REPLAYING: ContextVar[Script | None] = ContextVar("replaying", default=None)
-
-
-def is_failure(error: BaseException) -> bool:
-    """Return whether an exception is a test failure, and not control flow or bad input."""
-    if isinstance(error, Exception):
-        return not isinstance(error, HypothesisException | BadInput | SkipTest)
-    return is_failed_assertion(error)
 
 
 def violation_of(run: Run[Any]) -> InvariantViolation:
@@ -99,7 +88,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
     def __init__(self) -> None:
         super().__init__()
-        replayed = _REPLAYING.get()
+        replayed = REPLAYED.get()
         self._is_replay = replayed is not None
         self._start: Any = None if replayed is None else replayed.start
         self._spans: list[Span] = []
@@ -362,23 +351,6 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         """Return the ID of the bug that this machine injects."""
         return None
 
-    def _another_instance(self, script: Script) -> Self:
-        """Return a new instance that Hypothesis does not drive, at the start of a script."""
-        forget_targets()
-        with _replaying(script):
-            return self._construct()
-
-    def _rerun(self, script: Script, session: ShrinkSession | None = None) -> Failure | None:
-        machine = self._another_instance(script)
-        if session is not None:
-            session.attach(machine)
-        try:
-            return machine._follow(script)[0]
-        except InvalidScript:
-            return None
-        finally:
-            forget_targets()
-
     @classmethod
     def replay_trace(cls, trace: Trace) -> ReplayResult:
         """Replay a trace that this class saved, with its present options and manifests."""
@@ -390,9 +362,9 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
         Raises :class:`InvalidScript` if a call cannot be repeated.
         """
-        with _replaying(script):
+        with replaying(script):
             machine = cls()
-        failure, skipped = machine._follow(script, is_regression_test=True)
+        failure, skipped = follow(machine, script, is_regression_test=True)
         return failure, machine.tank, skipped
 
     @classmethod
@@ -403,9 +375,9 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def shrink_script(cls, script: Script) -> Failure | None:
         """Run a script on a new machine, and return its shrunk failure, or None if it passes."""
-        with _replaying(script):
+        with replaying(script):
             machine = cls()
-        failure = machine._follow(script)[0]
+        failure = follow(machine, script)[0]
         return None if failure is None else shrink_failure(machine, failure)
 
     @classmethod
@@ -426,89 +398,6 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
         Raises :class:`InvalidScript` if they tested nothing.
         """
-
-    def _follow(
-        self, script: Script, *, is_regression_test: bool = False
-    ) -> tuple[Failure | None, list[Action | Call]]:
-        skipped: list[Action | Call] = []
-        bundles: dict[str, list[Any]] = {}
-        try:
-            self._begin_script()
-            self._check_own_invariants()
-            for entry in (*self._missing_initializers(script), *script.entries):
-                if isinstance(entry, Call):
-                    done = self._repeat_call(entry, bundles)
-                elif done := why_not_enabled(self.tank.layer, self.tank.world, entry) is None:
-                    self._advance(entry)
-                if not done:
-                    skipped.append(entry)
-            if is_regression_test and not script.ends:
-                self._end_replay(bool(skipped))
-        except BaseException as error:
-            failure = self._failure(error)
-            self._clean_up()
-            if isinstance(error, UnsatisfiedAssumption):
-                raise InvalidScript("an assume() does not hold") from None
-            if not is_failure(error):
-                raise
-            return failure, skipped
-        if not script.ends:
-            self._clean_up()
-            return None, skipped
-        try:
-            self._end()
-        except BaseException as error:
-            if not is_failure(error):
-                raise
-            return self._failure(error), skipped
-        return None, skipped
-
-    def _initialize_directly(self) -> None:
-        """Prepare an instance that plain code drives: check it, and call its initializers."""
-        self._begin_script()
-        self._check_own_invariants()
-        try:
-            for call in self._missing_initializers(Script(())):
-                self._call_directly(call, {}, {})
-        except InvalidScript as error:
-            raise BadInput(f"{type(self).__name__}: {error}") from None
-
-    def _missing_initializers(self, script: Script) -> Iterator[Call]:
-        """Yield calls of the initializers that the script lacks; every run needs them all."""
-        called = {entry.rule for entry in script.entries if isinstance(entry, Call)}
-        for name in sorted(self._definitions.initializers - called):
-            if self._definitions.rules[name].arguments:
-                raise InvalidScript(f"the arguments of @initialize {name} are unknown")
-            yield Call(name, {})
-
-    def _repeat_call(self, call: Call, bundles: dict[str, list[Any]]) -> bool:
-        """Repeat a call if Hypothesis could make it now. Return whether it was made."""
-        rule = self._definitions.rules[call.rule]
-        if set(call.arguments) != set(rule.arguments):
-            raise InvalidScript(f"rule {call.rule} now takes other arguments")
-        sources = {name: s for name, s in rule.arguments.items() if isinstance(s, Bundle)}
-        if not all(call.arguments[n] in bundles.get(s.name, ()) for n, s in sources.items()):
-            return False
-        if not all(condition(self) for condition in rule.preconditions):
-            return False
-        self._call_directly(call, call.replayed_arguments(), bundles)
-        return True
-
-    def _call_directly(
-        self, call: Call, arguments: dict[str, Any], bundles: dict[str, list[Any]]
-    ) -> None:
-        """Make a call without Hypothesis, and add its result to the ``bundles`` that it targets."""
-        rule = self._definitions.rules[call.rule]
-        for name, source in rule.arguments.items():
-            # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
-            consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
-            if isinstance(source, Bundle) and consumes:
-                bundles[source.name].remove(call.arguments[name])
-        result = self._call(call, rule.function, arguments)
-        is_multiple = type(result).__name__ == "MultipleResults"
-        for target in rule.targets:
-            bundles.setdefault(target, []).extend(result if is_multiple else (result,))
-        self._check_own_invariants()
 
 
 def _factory_of_test() -> Any:
@@ -557,12 +446,3 @@ def _recorded(rule: Any) -> Any:
         return machine._guarded(lambda: machine._call(call, function, passed))
 
     return dataclasses.replace(rule, function=run)
-
-
-@contextmanager
-def _replaying(script: Script) -> Iterator[None]:
-    token = _REPLAYING.set(script)
-    try:
-        yield
-    finally:
-        _REPLAYING.reset(token)

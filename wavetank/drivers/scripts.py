@@ -12,13 +12,17 @@ from copy import deepcopy
 from dataclasses import is_dataclass
 from types import TracebackType
 from typing import Any
+from unittest import SkipTest
 
 from attrs import Factory, field, frozen
 from hypothesis import strategies as st
+from hypothesis.errors import HypothesisException
 
+from wavetank.drivers.own_invariants import is_failed_assertion
 from wavetank.drivers.strategy_values import listed_values
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
+from wavetank.support.errors import BadInput
 
 
 class Draws(list[Any]):
@@ -63,6 +67,13 @@ class _ReplayedData:
 
 class InvalidScript(BaseException):
     """A call cannot be repeated in the present state. Users' handlers must not catch this."""
+
+
+def is_failure(error: BaseException) -> bool:
+    """Return whether an exception is a test failure, and not control flow or bad input."""
+    if isinstance(error, Exception):
+        return not isinstance(error, HypothesisException | BadInput | SkipTest)
+    return is_failed_assertion(error)
 
 
 def copy_containers(value: Any) -> Any:

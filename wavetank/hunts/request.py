@@ -246,7 +246,8 @@ class HuntRequest:
         is_fixed = self.swarm is None and len(self.variants) == len(self.own)
         if self.driver != WALK or self.layer.name not in CLUSTER_MODELS or not is_fixed:
             return None
-        from wavetank.hunts.timeline_runs import TimelineRuns, is_claim
+        from wavetank.hunts.timeline_runs import TimelineRuns
+        from wavetank.timelines.subject import is_claim
 
         if not (self.manifests and not self.own) and not any(map(is_claim, self.asked)):
             return None

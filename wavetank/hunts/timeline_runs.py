@@ -6,15 +6,10 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any
 
-from wavetank.drivers.step_cache import StepCache
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
-from wavetank.invariants.own.tracking import registered_controllers
-from wavetank.model.world import Action
-from wavetank.proofs.refinement import is_refinement
 from wavetank.runs.run import Run
 from wavetank.timelines.search import Stage, TimelineCoverage, TimelineSearch
-from wavetank.timelines.subject import Subject, Unfinished, Violated
+from wavetank.timelines.subject import Subject, Unfinished, Violated, claims_checker
 
 STAGE_STEPS = 3000
 """Small steps after which the variations and the pairs take turns, so that both get a share."""
@@ -24,35 +19,6 @@ OPENING_STEPS = 4000
 
 MAX_SHARE = 0.8
 """The share of a hunt's steps for the single disturbances. Later timelines get half of them."""
-
-
-def is_claim(invariant: Invariant) -> bool:
-    """Return whether it is a user's own invariant, and not a coverage target."""
-    is_own = is_user_declared(invariant) and not is_refinement(invariant)
-    return is_own and invariant.kind is not Kind.SOMETIMES
-
-
-class _HuntSubject(Subject):
-    """A timeline that ends early once ``is_too_long`` says so of its number of steps."""
-
-    def __init__(
-        self,
-        start: Run[Any],
-        known: StepCache,
-        claims: Checker[Any] | None,
-        is_too_long: Callable[[int], bool],
-    ) -> None:
-        super().__init__(start, known, claims)
-        self._is_too_long = is_too_long
-
-    def take(self, action: Action) -> None:
-        if self._is_too_long(len(self.run.actions)):
-            raise Unfinished
-        super().take(action)
-
-    def finish(self, is_single: bool) -> None:
-        liveness = (each for each in self.run.checker.invariants if each.kind is Kind.EVENTUALLY)
-        super().finish(is_single or any(map(is_claim, liveness)))
 
 
 class TimelineRuns:
@@ -88,13 +54,14 @@ class TimelineRuns:
         timelines that extend its own.
         """
         if self._start is None or self._start.checker.invariants != checker.invariants:
-            self._start, self._claims = Run(checker.layer, config, checker), self._own(checker)
+            self._start = Run(checker.layer, config, checker)
+            self._claims = claims_checker(checker, checks_the_model=self._checks_the_model)
             self._search, self.steps = TimelineSearch(STAGE_STEPS), 0
             self._search.lift_limit(Stage.SINGLES)
         search = self._search
         while True:
             for task in search:
-                subject = _HuntSubject(self._start, search.known, self._claims, is_too_long)
+                subject = Subject(self._start, search.known, self._claims, is_too_long)
                 try:
                     with suppress(Violated):
                         task(subject)
@@ -105,9 +72,3 @@ class TimelineRuns:
                 yield subject.run
             if not search.extend(STAGE_STEPS):
                 return
-
-    def _own(self, checker: Checker[Any]) -> Checker[Any] | None:
-        invariants = checker.invariants
-        if self._checks_the_model or registered_controllers() or not any(map(is_claim, invariants)):
-            return None
-        return Checker.of(checker.layer, filter(is_user_declared, invariants))

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from wavetank.defects.bank import defect_named, put_back
+from wavetank.drivers.script_replay import initialize_directly
 from wavetank.model.cluster.clock import PassTime
 from wavetank.stateful import ClusterMachine, KubeMachine
 from wavetank.stateful.statistics import NothingTested
@@ -49,7 +50,7 @@ class Simulate(ExitStack):
         instance: ClusterMachine[Any] = subclass()
         self.callback(_clean_up, instance)
         self._machines.append(instance)
-        instance._initialize_directly()
+        initialize_directly(instance)
         return instance
 
 

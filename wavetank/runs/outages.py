@@ -10,8 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import all_repairs, uid_of_pod
-from wavetank.invariants.deadlines.repairs import plane_of as plane_of
+from wavetank.invariants.deadlines.repairs import all_repairs, plane_of, uid_of_pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.failures import SlowAnswer

@@ -19,9 +19,9 @@ from hypothesis.stateful import precondition, rule
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.drivers.machine_shrinking import without_shrinking
 from wavetank.drivers.overhead import rare_collections, skip_own_constants
+from wavetank.drivers.script_replay import rerun
 from wavetank.drivers.scripted_machine import ScriptedMachine
 from wavetank.drivers.scripts import Failure, InvalidScript, Script, Span
-from wavetank.model.same import once
 from wavetank.model.world import Action, Row
 from wavetank.runs.calm import run_calm_phase
 from wavetank.runs.run import Run, why_not_enabled
@@ -63,16 +63,6 @@ _OPTIONS = (
     "fair_time",
     "fault_seconds",
 )
-
-
-@once
-def _generated_starts(machine: Any, setup: Setup) -> GeneratedStarts:
-    """Return the source of one test's starts."""
-    from wavetank.stateful.generated import GeneratedStarts
-
-    assert setup.generates is not None
-    count = partial(count_scenario, machine, setup)
-    return GeneratedStarts(setup, setup.generates, machine.clusters, count)
 
 
 class ModelMachine(ScriptedMachine[W]):
@@ -119,6 +109,7 @@ class ModelMachine(ScriptedMachine[W]):
     """The number of rules per run (``stateful_step_count``), unless the settings give one."""
 
     _cached_setup: ClassVar[tuple[object, Setup | str] | None] = None
+    _last_starts: ClassVar[GeneratedStarts | None] = None
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
@@ -140,11 +131,10 @@ class ModelMachine(ScriptedMachine[W]):
         self._setup = shared = self._setup_for(getattr(context, "wrapped_test", None))
         self._opening: tuple[Action, ...] = ()
         if shared.generates is not None:
-            self._starts = _generated_starts(type(self), shared)
+            self._starts = self._starts_for(shared)
             if self._start is None and context is not None and not self._is_replay:
                 skip_own_constants()
-                own_checks = self._fails_own_checks if self._definitions.invariants else None
-                self._start = self._starts.draw(context.data.draw, own_checks)
+                self._start = self._starts.draw(context.data.draw)
                 self._opening = self._start.opening
             elif isinstance(self._start, shared.start.layer.config):
                 self._start = self._starts.resume(self._start)
@@ -176,6 +166,22 @@ class ModelMachine(ScriptedMachine[W]):
     @classmethod
     def _new_setup(cls) -> Setup:
         return set_up(cls)
+
+    def _starts_for(self, setup: Setup) -> GeneratedStarts:
+        """Return the source of one test's starts. Only the last test's is kept."""
+        from wavetank.stateful.generated import GeneratedStarts
+
+        starts = ModelMachine._last_starts
+        if starts is None or starts.base is not setup:
+            assert setup.generates is not None
+            starts = ModelMachine._last_starts = GeneratedStarts(
+                setup,
+                setup.generates,
+                getattr(self, "clusters", None),
+                partial(count_scenario, type(self), setup),
+                self._fails_own_checks if self._definitions.invariants else None,
+            )
+        return starts
 
     @classmethod
     def _default_settings(cls, base: settings) -> settings:
@@ -219,7 +225,7 @@ class ModelMachine(ScriptedMachine[W]):
         """Return whether one of the user's invariants fails during an opening."""
         start = attrs.evolve(start, setup=without_checks(start.setup))
         script = Script(start.opening, start=start, fair_time=self._fair_time)
-        return self._rerun(script) is not None
+        return rerun(self, script) is not None
 
     def _play_opening(self) -> bool:
         """Take the opening's actions, once. Return whether the built-in rules may add others."""

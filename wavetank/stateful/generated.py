@@ -72,6 +72,7 @@ class Start:
 class GeneratedStarts:
     """Draws the starts of one test.
 
+    - ``base``: the test's set-up.
     - ``clusters``: the user's own strategy, or None.
     - ``count``: called with the run of each screened scenario.
     - ``fails_own_checks``: returns whether an opening violates one of the machine's own invariants.
@@ -86,7 +87,7 @@ class GeneratedStarts:
         count: Callable[[Run[Any]], None] = lambda run: None,
         fails_own_checks: Callable[[Start], bool] | None = None,
     ) -> None:
-        self._base, self._restrictions, self._clusters = base, restrictions, clusters
+        self.base, self._restrictions, self._clusters = base, restrictions, clusters
         self._count, self._fails_own_checks = count, fails_own_checks
         self._layer = base.start.layer
         self._has_scripts = self._layer.config is KubeConfig
@@ -101,9 +102,8 @@ class GeneratedStarts:
         self._from_seed = lru_cache(STARTS_KEPT)(self._start_from_seed)
         self._from_failure = lru_cache(1)(self._start_from_failure)
 
-    def draw(self, draw: Draw, fails_own_checks: Callable[[Start], bool] | None = None) -> Start:
+    def draw(self, draw: Draw) -> Start:
         """Draw a start. A cluster that cannot meet the machine's options is rejected."""
-        self._fails_own_checks = fails_own_checks or self._fails_own_checks
         if self._has_scripts and self._clusters is None:
             start = self._draw_scenario(draw)
         else:
@@ -114,7 +114,7 @@ class GeneratedStarts:
 
     def resume(self, config: Any) -> Start:
         """Return the start of a saved trace, which has its own cluster."""
-        return Start(starting_with(self._base, config))
+        return Start(starting_with(self.base, config))
 
     def simpler(self, start: Start, *, removes_objects: bool) -> Iterator[tuple[str, Start]]:
         """Yield starts whose cluster has one choice or object less, each with a name for that."""
@@ -162,7 +162,7 @@ class GeneratedStarts:
         screens = self._has_built_in_checks or self._fails_own_checks is not None
         if screens and self._steps_due and not self._failing and self._error is None:
             if self._screening is None:
-                self._screening = Screening(self._base.start.checker, self._adapt, Random(key))
+                self._screening = Screening(self.base.start.checker, self._adapt, Random(key))
             try:
                 with untimed():
                     found = self._screening.find_failure(self._steps_due, self._fails)
@@ -203,7 +203,7 @@ class GeneratedStarts:
     def _setup_of(self, cluster: KubeConfig) -> Setup | None:
         config = self._adapt(cluster)
         try:
-            return None if config is None else starting_with(self._base, config)
+            return None if config is None else starting_with(self.base, config)
         except ValueError:  # the API server rejects one of the objects
             return None
 
@@ -233,16 +233,16 @@ class GeneratedStarts:
 
     def _start_from_failure(self, text: str) -> Start | None:
         """Return the start that plays a whole scenario, shrunk if a built-in invariant fails."""
-        search = ScenarioSearch(self._base.start.checker, Random(0), adapt=self._adapt)
+        search = ScenarioSearch(self.base.start.checker, Random(0), adapt=self._adapt)
         with untimed():
             outcome = search.play(Scenario.from_json(text))
             if outcome is None or not outcome.run.findings:
                 return None if outcome is None else self._start_of(outcome)
             run = shrink_scenario(outcome, self._adapt)
-        return Start(starting_with(self._base, run.config), None, tuple(run.actions), True)
+        return Start(starting_with(self.base, run.config), None, tuple(run.actions), True)
 
     def _start_of(self, outcome: Outcome) -> Start:
         """Return the start whose opening is a scenario's run, including its recovery phase."""
         run = outcome.run
         opening = (*run.actions, *(run.calm.actions if run.calm else ()))
-        return Start(starting_with(self._base, run.config), outcome.scenario.recipe, opening)
+        return Start(starting_with(self.base, run.config), outcome.scenario.recipe, opening)

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any
 
+from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.inventory.installation import as_initial_object
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.api.meta import KubeObject, key_of
@@ -28,7 +29,6 @@ from wavetank.model.cluster.users import (
     configured,
 )
 from wavetank.model.world import Action, Observation
-from wavetank.runs.outages import plane_of
 from wavetank.runs.run import Run, why_not_enabled
 from wavetank.stateful.budgets import grant_operation
 from wavetank.support.errors import BadInput, did_you_mean

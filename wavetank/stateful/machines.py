@@ -13,16 +13,15 @@ from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import precondition, rule
 
 from wavetank.drivers.scripts import Failure
-from wavetank.invariants.invariant import Kind
+from wavetank.invariants.deadlines.repairs import plane_of
+from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.same import once
 from wavetank.model.world import Action
 from wavetank.runs.fair_schedule import FairSchedule
-from wavetank.runs.outages import plane_of
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.kubectl import Kubectl
-from wavetank.stateful.selection import is_user_declared
 from wavetank.stateful.timelines import MachineTimelines
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import fault_named

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from wavetank.invariants.invariant import Invariant
-from wavetank.invariants.invariant import is_user_declared as is_user_declared
+from wavetank.invariants.invariant import Invariant, is_user_declared
 from wavetank.support.errors import BadInput, did_you_mean
 
 

@@ -18,17 +18,17 @@ from wavetank.extensions import invariants_for, load_extensions
 from wavetank.extensions.validation import check_invariants
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
-from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.invariants.renamed import present_name
 from wavetank.inventory.configuration import load_manifest_world
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Model, Row
 from wavetank.proofs.refinement import refinement_invariants
 from wavetank.runs.run import Run
-from wavetank.stateful.selection import is_user_declared, select_user_invariants
+from wavetank.stateful.selection import select_user_invariants
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.discovery import subcomponent_of
 from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.timelines.subject import claims_checker
 from wavetank.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.variants.restrictions import (
     USER_OPERATIONS,
@@ -128,27 +128,19 @@ def _set_up(machine: Any) -> Setup:
     if machine.start_converged and not has_cluster:
         _elect_leader(layer, start)
     generates = restrictions if _generates_clusters(machine, defect) else None
+    has_claims = machine._definitions.invariants or machine._has_own_teardown() or machine.refine
     return evolve(
         setup_from(start),
         notes=notes,
         generates=generates,
         fault_seconds=_fault_seconds(machine, layer),
-        claims=_claims_of(machine, start.checker),
+        claims=claims_checker(start.checker, bool(has_claims), checks_the_model=defect is not None),
     )
 
 
 def setup_from(start: Run[Any]) -> Setup:
     """Return the set-up whose runs all continue ``start``."""
     return Setup(start, *_rows_of(start), StepCache(), Checker.of(start.layer, ()), ())
-
-
-def _claims_of(machine: Any, checker: Checker[Any]) -> Checker[Any] | None:
-    declared = list(filter(is_user_declared, checker.invariants))
-    has_claims = any(each.kind is not Kind.SOMETIMES for each in declared) or (
-        machine._definitions.invariants or machine._has_own_teardown()
-    )
-    changes_the_model = machine.defect is not None or bool(registered_controllers())
-    return Checker.of(checker.layer, declared) if has_claims and not changes_the_model else None
 
 
 def _fault_seconds(machine: Any, layer: Model[Any]) -> dict[str, int]:

@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING, Any
 from attrs import define, field
 
 from wavetank.drivers.scripts import Call
-from wavetank.invariants.invariant import Kind
+from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count
 from wavetank.proofs.refinement import Tally, format_tally, tally_run
 from wavetank.runs.run import Run
-from wavetank.stateful.selection import is_user_declared
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_label
 

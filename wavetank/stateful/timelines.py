@@ -19,8 +19,15 @@ from hypothesis.errors import InvalidDefinition, UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
 
 from wavetank.drivers.overhead import forget_targets, untimed
-from wavetank.drivers.scripted_machine import is_failure
-from wavetank.drivers.scripts import Call, Failure, InvalidScript, Script, copy_containers
+from wavetank.drivers.script_replay import another_instance, call_directly
+from wavetank.drivers.scripts import (
+    Call,
+    Failure,
+    InvalidScript,
+    Script,
+    copy_containers,
+    is_failure,
+)
 from wavetank.drivers.step_cache import StepCache
 from wavetank.drivers.strategy_values import MAX_EXAMPLES, choose_example
 from wavetank.model.world import Action
@@ -158,7 +165,7 @@ class _MachineSubject(Subject):
                 is_data = type(strategy) is type(st.data())
                 arguments[argument] = picker if is_data else picker.draw(strategy)
         machine = self._machine
-        machine._call_directly(*Call.record(name, arguments), self._bundles)
+        call_directly(machine, *Call.record(name, arguments), self._bundles)
         is_initializer = name in machine._definitions.initializers
         if picker.is_sample(MAX_OPENINGS if is_initializer else MAX_CALLS_PER_RULE):
             totals_of(type(machine), machine._setup).sampled.add(name)
@@ -251,7 +258,7 @@ def _attempt(
     is_counted: bool = False,
 ) -> Failure | None:
     """Run a task on a new instance of the machine, and return its failure."""
-    machine = original._another_instance(Script((), fair_time=original._fair_time))
+    machine = another_instance(original, Script((), fair_time=original._fair_time))
     try:
         with suppress(UnsatisfiedAssumption, InvalidScript):
             task(_MachineSubject(machine, known))

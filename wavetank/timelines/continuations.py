@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
-from wavetank.drivers.step_cache import StepCache
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
 from wavetank.runs.step_failures import small_steps_checked
@@ -31,26 +30,15 @@ def continue_with_timelines(start: Run[Any], prefix: Steps, steps: int) -> Itera
     for play in search:
         if is_spent():
             return
-        subject = _Continuation(start, search.known, prefix, is_spent)
+        subject = _Continuation(start, search.known, is_too_long=lambda _: is_spent())
+        for step in prefix:
+            subject.schedule.note(*step)
         with suppress(Violated, Unfinished):
             play(subject)
         yield subject.run
 
 
 class _Continuation(Subject):
-    def __init__(
-        self, start: Run[Any], known: StepCache, prefix: Steps, is_spent: Callable[[], bool]
-    ) -> None:
-        super().__init__(start, known)
-        self._is_spent = is_spent
-        for step in prefix:
-            self.schedule.note(*step)
-
-    def take(self, action: Action) -> None:
-        if self._is_spent():
-            raise Unfinished
-        super().take(action)
-
     def finish(self, is_single: bool) -> None:
         """Check liveness without raising, so that the timeline is extended whatever the verdict."""
         if is_single:

@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import astuple
 
+from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import Crash, CrashNode, CutNode
@@ -16,7 +17,6 @@ from wavetank.model.cluster.users import RollOut
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.same import once
 from wavetank.model.world import Action, Row
-from wavetank.runs.outages import plane_of
 from wavetank.runs.run import Run
 from wavetank.variants.restrictions import USER_OPERATIONS
 

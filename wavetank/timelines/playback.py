@@ -8,6 +8,7 @@ from enum import IntEnum
 from itertools import islice
 from typing import Any
 
+from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.deadlines.timers import has_changed
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
@@ -18,7 +19,6 @@ from wavetank.model.cluster.work import Receive, Reconcile, Send
 from wavetank.model.kubelet.kubelet import HEARTBEAT_SECONDS, kubelet_of
 from wavetank.model.world import Action
 from wavetank.runs.fair_schedule import USUAL_ORDER, Order
-from wavetank.runs.outages import plane_of
 from wavetank.runs.run import why_not_enabled
 from wavetank.runs.sites import site_of
 from wavetank.timelines.disturbances import request_fault_rules

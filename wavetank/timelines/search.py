@@ -17,11 +17,11 @@ from random import Random
 from attrs import define, evolve, field
 
 from wavetank.drivers.step_cache import StepCache
+from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.world import Action
 from wavetank.runs.fair_schedule import Order
-from wavetank.runs.outages import plane_of
 from wavetank.runs.step_failures import small_steps_checked
 from wavetank.support.round_robin import interleave
 from wavetank.timelines.disturbances import (
