@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 
-from wavetank.invariants.invariant import Invariant, Kind, mirrored_module
+from wavetank.invariants.invariant import Invariant, Kind, Level, mirrored_module
 
 _PREFIX = "wavetank.invariants.kube."
 _DEPLOYMENTS = ("deployment-controller", "replicaset-controller")
@@ -70,8 +70,21 @@ _OF_ALL_CONTROLLERS = "controllers.dependents"
 
 def applicable_to(invariants: Iterable[Invariant], config: object) -> tuple[Invariant, ...]:
     """Return the invariants that can be judged in runs of this configuration, of any model."""
-    disabled = getattr(getattr(config, "kube", config), "disabled_controllers", ())
+    cluster = getattr(config, "kube", config)
+    disabled = getattr(cluster, "disabled_controllers", ())
+    if getattr(cluster, "real_components", ()):
+        invariants = filter(judges_real_components, invariants)
     return tuple(each for each in invariants if applies_without(each, disabled))
+
+
+def judges_real_components(invariant: Invariant) -> bool:
+    """Return whether the invariant can judge a real program, whose insides no run can see.
+
+    Those about the API server are left out, because it is always the model's.
+    """
+    if invariant.level is Level.REFERENCE or invariant.kind is Kind.SOMETIMES:
+        return False
+    return not invariant.check.__module__.startswith(f"{_PREFIX}apiserver.")
 
 
 def applies_without(invariant: Invariant, disabled: Collection[str]) -> bool:

@@ -52,6 +52,18 @@ _REVISION_LABELS = ("pod-template-hash", "controller-revision-hash")
 """Labels with the hash of a pod template, which also depends on earlier name collisions."""
 _YEAR_S = 365 * 86400
 
+_OUTCOME_FIELDS = (
+    *("metadata.finalizers", "metadata.ownerReferences.name", "spec.replicas", "spec.taints.key"),
+    *("spec.containers.image", "spec.claimRef.name", "endpoints.conditions.ready", "ports.port"),
+    *("status.phase", "status.replicas", "status.readyReplicas", "status.availableReplicas"),
+    *("status.updatedReplicas", "status.currentReplicas", "status.desiredNumberScheduled"),
+    *("status.numberReady", "status.numberAvailable", "status.updatedNumberScheduled"),
+    *("status.numberMisscheduled", "status.succeeded", "status.failed", "status.active.kind"),
+    *("status.completedIndexes", "status.lastScheduleTime", "status.lastSuccessfulTime"),
+    *("status.disruptionsAllowed", "status.currentHealthy", "status.expectedPods", "status.used"),
+)
+_OUTCOME_CONDITIONS = ("Ready", "Available", "Progressing", "Complete", "Failed", "Suspended")
+
 
 def object_name(obj: Any) -> str:
     """Return an object's kind and key: ``Website default/home``."""
@@ -65,17 +77,7 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
     the revision history, because a controller that misses an edit makes no revision for it.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
-    uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
-    stems = "|".join(map(re.escape, sorted(plane.mint.names, key=len, reverse=True)))
-    generated = re.compile(rf"({stems})\d+\b" if stems else "(?!)()")
-    labelled = (obj.metadata.labels.get(key, "") for obj in objects for key in _REVISION_LABELS)
-    hashes = {found[0] for each in labelled if (found := re.search(r"[a-z\d]{5,}$", each))}
-    revision = re.compile(rf"\b({'|'.join(sorted(hashes))})\b" if hashes else "(?!)")
-
-    def stable(text: str) -> str:
-        text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
-        return _TIME.sub("<time>", revision.sub("*", generated.sub(r"\1*", text)))
-
+    uids, stable = {obj.metadata.uid for obj in objects}, _stabilizer(plane)
     entries = []
     for obj in objects:
         meta, is_custom = obj.metadata, isinstance(obj, CustomResource)
@@ -98,6 +100,55 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
             content = {"labels": dict(meta.labels), "annotations": kept, **desired_state(data)}
         entries.append([stable(object_name(obj)), _map_strings(content, stable)])
     return entries
+
+
+def cluster_outcome(plane: ControlPlane) -> Entries:
+    """Return every object with what built-in controllers decide about it, for comparing runs.
+
+    Placement, times and the fields that only newer releases write are left out.
+    """
+    stable = _stabilizer(plane)
+    entries = []
+    for obj in (kv.value for kv in plane.store.keys.values()):
+        if obj.kind in IGNORED_KINDS or _is_revision_history(obj):
+            continue
+        data, meta = encode_object(obj), obj.metadata
+        content = {path: _values_at(data, path.split(".")) for path in _OUTCOME_FIELDS}
+        content |= {
+            f"condition {each['type']}": each["status"] == "True"
+            for each in data.get("status", {}).get("conditions", ())
+            if each["type"] in _OUTCOME_CONDITIONS
+        }
+        content |= {
+            "being deleted": meta.deletion_timestamp is not None,
+            "scheduled": obj.kind == "Pod" and bool(obj.spec.node_name),
+        }
+        decided = {key: value for key, value in content.items() if value}
+        entries.append([stable(object_name(obj)), _map_strings(decided, stable)])
+    return entries
+
+
+def _values_at(data: Any, path: Sequence[str]) -> Any:
+    if isinstance(data, list):
+        return [found for each in data if (found := _values_at(each, path)) is not None]
+    return _values_at(data.get(path[0]), path[1:]) if path and isinstance(data, dict) else data
+
+
+def _stabilizer(plane: ControlPlane) -> Callable[[str], str]:
+    """Return a function that replaces the UIDs, generated names, hashes and times in a text."""
+    objects = [kv.value for kv in plane.store.keys.values()]
+    uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
+    stems = "|".join(map(re.escape, sorted(plane.mint.names, key=len, reverse=True)))
+    generated = re.compile(rf"({stems})\d+\b" if stems else "(?!)()")
+    labelled = (obj.metadata.labels.get(key, "") for obj in objects for key in _REVISION_LABELS)
+    hashes = {found[0] for each in labelled if (found := re.search(r"[a-z\d]{5,}$", each))}
+    revision = re.compile(rf"\b({'|'.join(sorted(hashes))})\b" if hashes else "(?!)")
+
+    def stable(text: str) -> str:
+        text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
+        return _TIME.sub("<time>", revision.sub("*", generated.sub(r"\1*", text)))
+
+    return stable
 
 
 def _is_revision_history(obj: Any) -> bool:
@@ -139,8 +190,10 @@ def _is_time(value: Any, now: int) -> bool:
 # -- Comparison -----------------------------------------------------------------------------------
 
 
-def describe_final_differences(expected: Entries, found: Entries) -> Iterator[str]:
-    """Yield one sentence for each way in which a final state does not meet an expectation."""
+def describe_final_differences(
+    expected: Entries, found: Entries, other_run: str = "a fault-free run"
+) -> Iterator[str]:
+    """Yield one sentence for each way in which a final state differs from that of ``other_run``."""
     required = [entry for entry in expected if entry[1] != OPTIONAL]
     optional = [name for name, content in expected if content == OPTIONAL]
     pairs, missing, extra = _pair(required, found, _entry_distance)
@@ -151,17 +204,17 @@ def describe_final_differences(expected: Entries, found: Entries) -> Iterator[st
     for name in {**absent, **surplus}:
         if paired[name]:  # objects with generated names share one name here
             now, wanted = paired[name] + surplus[name], paired[name] + absent[name]
-            lines.append(f"{name} exists {_times(now)}, but {_times(wanted)} in a fault-free run")
+            lines.append(f"{name} exists {_times(now)}, but {_times(wanted)} in {other_run}")
         elif name in absent:
-            lines.append(f"{name} is missing, but exists in a fault-free run")
+            lines.append(f"{name} is missing, but exists in {other_run}")
         else:
-            lines.append(f"{name} exists, but does not in a fault-free run")
+            lines.append(f"{name} exists, but does not in {other_run}")
     for (_, wanted), (name, content) in pairs:
         for path, one, other in _differences(wanted, content):
             if _is_secret(name) and path.startswith(_SECRET_FIELDS):
-                lines.append(f"{name}: {path} differs from a fault-free run")
+                lines.append(f"{name}: {path} differs from {other_run}")
             elif path == "being deleted" and other:
-                lines.append(f"{name} is still being deleted, but is not in a fault-free run")
+                lines.append(f"{name} is still being deleted, but is not in {other_run}")
             else:
                 lines.append(f"{name}: {path} is {_show(other)} instead of {_show(one)}")
     yield from sorted(lines)

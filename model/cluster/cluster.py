@@ -291,6 +291,11 @@ class ControlPlane(ClusterQueries):
                 return name
         return None
 
+    def is_real(self, process: str) -> bool:
+        """Return whether a real program runs in place of this process's controller."""
+        real = self.config.real_components
+        return bool(real) and _controller_of(self.processes[ProcessName(process)]) in real
+
     def machine(self, node: str) -> Machine:
         """Return the actual state of a node's machine."""
         return self.machines[node]

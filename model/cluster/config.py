@@ -176,6 +176,8 @@ class KubeConfig:
     - ``feature_gates``: the gates that differ from the defaults of ``release``.
     - ``disabled_admission_plugins``: as in ``--disable-admission-plugins``.
     - ``root_ca``: the PEM certificate in ``kube-root-ca.crt``; "" for a placeholder.
+    - ``real_components``: the controllers and schedulers that run as real programs. Only
+      ``--real`` and ``--tank-real`` can run such a cluster, and they set this field.
     """
 
     nodes: tuple[Node, ...] = (
@@ -227,6 +229,7 @@ class KubeConfig:
     feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
     disabled_admission_plugins: tuple[str, ...] = field(default=(), kw_only=True)
     root_ca: str = field(default="", kw_only=True)
+    real_components: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def max_user_operations(self) -> int:

@@ -20,7 +20,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.commit import moved_on
 from wavetank.model.cluster.processes import crash, hear, reply
 from wavetank.model.evolve import evolve
-from wavetank.model.program import Finished
+from wavetank.model.program import Finished, begin
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Transition
 
@@ -72,7 +72,14 @@ def handler_of(plane: ControlPlane, process: ProcessName, number: int) -> Runnin
     if handling is not None and plane.etcd is None:
         return handling.waiting
     assert server.cache is not None
-    request = plane.processes[process].running[number].request
+    program = plane.processes[process].running[number]
+    request = program.request
+    if plane.config.real_components:
+        from wavetank.model.apiserver import forwarding, http  # rarely needed
+
+        if isinstance(program.key, http.HttpRequest):
+            admission = plane.admission or forwarding.ADMISSION
+            return begin(forwarding.forwarded_handler, program.key, plane.clock, admission)
     if plane.admission is not None:
         from wavetank.model.apiserver.complete import begun_in_complete_cluster  # rarely needed
 

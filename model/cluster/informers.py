@@ -61,7 +61,9 @@ def _notice(
     """Run the event handlers: update the controller's memory and enqueue the affected keys."""
     process = plane.processes[controller.name]
     seen = (Notified(controller.name, stream, events, controller),)
-    noticed = notice(controller, process, plane.view(controller), events) if events else process
+    if not events or (plane.config.real_components and plane.is_real(controller.name)):
+        return Transition(plane, seen)
+    noticed = notice(controller, process, plane.view(controller), events)
     if noticed is process:
         return Transition(plane, seen)
     return Transition(evolve(plane, processes=plane.processes.set(process.name, noticed)), seen)

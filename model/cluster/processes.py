@@ -93,6 +93,8 @@ def crash(plane: ControlPlane, controller: Controller) -> ControlPlane:
 def start_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
     """Start the process. It lists every stream that it watches before it begins to work."""
     process = started(controller, plane.processes[controller.name])
+    if plane.is_real(controller.name):
+        process = evolve(process, queue=())
     if controller.configured is not None:
         process = evolve(process, memory=controller.configured(plane.config))
     plane = with_process(plane, process)

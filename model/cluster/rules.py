@@ -9,6 +9,7 @@ from wavetank.model.cluster.corruption import corruption_rules
 from wavetank.model.cluster.edit_operations import edit_rules
 from wavetank.model.cluster.failures import failure_rules
 from wavetank.model.cluster.rare_wishes import rare_rules
+from wavetank.model.cluster.real_components import real_component_rules
 from wavetank.model.cluster.restore import restore_rules
 from wavetank.model.cluster.servers import server_rules
 from wavetank.model.cluster.stalls import stall_rules
@@ -32,4 +33,5 @@ def plane_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
         *restore_rules(),
         *edit_rules(cast),
         *suspension_rules(),
+        *real_component_rules(cast),
     )

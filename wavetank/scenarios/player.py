@@ -327,8 +327,11 @@ class Player:
         able = (p for p in programs if (p.answer is not None if is_answer else not p.sent))
         return action.process, next((each.name for each in able), "")
 
+    def _site_of(self, send: Send) -> str:
+        return site_of(self.run.world, send)
+
     def _stops_at(self, send: Send) -> bool:
-        site = site_of(self.run.world, send)
+        site = self._site_of(send)
         if self._awaited and fnmatchcase(site, self._awaited[0]):
             pattern, nth = self._awaited
             self._awaited = pattern, nth - 1

@@ -12,12 +12,13 @@ import json
 import re
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import Any
+from typing import Any, Protocol
 from urllib.parse import unquote
 
 from attrs import evolve, frozen
 
 from wavetank.model.api.access import User
+from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.json_text import json_object
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.rows import Kind
@@ -29,6 +30,7 @@ from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.apiserver.routes import take_apart
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 from wavetank.serve import discovery, openapi
@@ -37,7 +39,6 @@ from wavetank.serve.cells import Column
 from wavetank.serve.columns import columns_of
 from wavetank.serve.negotiation import DISCOVERY, JSON, ResponseFormat, negotiate_format
 from wavetank.serve.protobuf import ProtobufDecodeError, decode_protobuf
-from wavetank.serve.session import Session
 from wavetank.serve.tables import to_partial_metadata, to_table
 from wavetank.serve.tokens import TokenIssuer
 from wavetank.support.errors import BadInput
@@ -56,6 +57,24 @@ UNSUPPORTED_SUBRESOURCES = {
 
 RESOURCES_WITH_UNSUPPORTED_PARTS = ("pods", "nodes", "services", "serviceaccounts")
 """Core resources that have subresources which the model does not support."""
+
+
+class Backend(Protocol):
+    """The cluster behind the handler: a ``Session``, or the run of a real component."""
+
+    @property
+    def plane(self) -> ControlPlane:
+        """The present state."""
+
+    @property
+    def now(self) -> int:
+        """The time on the API server's clock."""
+
+    def definitions(self) -> Iterable[CustomResourceDefinition]:
+        """Return the CRDs."""
+
+    def call(self, call: Call) -> HttpResponse | str:
+        """Return the response to a resource request, or the name of the watch that it opens."""
 
 
 @frozen
@@ -141,7 +160,7 @@ def _encode_cached(body: Same[Json]) -> bytes:
 
 
 def handle_request(
-    session: Session, request: IncomingRequest, tokens: TokenIssuer | None = None
+    session: Backend, request: IncomingRequest, tokens: TokenIssuer | None = None
 ) -> ServerResponse | WatchStream:
     """Handle one request and return a response or a watch stream.
 
@@ -223,7 +242,7 @@ def _core_subresource(parts: list[str]) -> str:
 
 
 def _serve_document(
-    session: Session, request: IncomingRequest, parts: list[str], form: ResponseFormat
+    session: Backend, request: IncomingRequest, parts: list[str], form: ResponseFormat
 ) -> ServerResponse:
     if request.method not in ("GET", "HEAD"):
         return error_response(
@@ -302,7 +321,7 @@ def _posted(request: IncomingRequest, kind: str) -> dict[str, Any] | ServerRespo
 
 
 def _serve_token(
-    session: Session, request: IncomingRequest, tokens: TokenIssuer, namespace: str, name: str
+    session: Backend, request: IncomingRequest, tokens: TokenIssuer, namespace: str, name: str
 ) -> ServerResponse:
     """Respond to a TokenRequest for a service account."""
     sent = _posted(request, "TokenRequest")
@@ -316,7 +335,7 @@ def _serve_token(
 
 
 def _serve_review(
-    session: Session,
+    session: Backend,
     review: discovery.ReviewResource,
     request: IncomingRequest,
     tokens: TokenIssuer | None,
@@ -394,7 +413,7 @@ _interned_call = lru_cache(maxsize=1024)(Call)
 
 
 def _serve_resource(
-    session: Session, request: IncomingRequest, query: str, form: ResponseFormat
+    session: Backend, request: IncomingRequest, query: str, form: ResponseFormat
 ) -> ServerResponse | WatchStream:
     body = _decode_body(request)
     if isinstance(body, ServerResponse):
@@ -423,7 +442,7 @@ def _serve_resource(
 
 
 def convert_response(
-    session: Session,
+    session: Backend,
     data: dict[str, Any],
     form: ResponseFormat,
     include: str,
@@ -439,7 +458,7 @@ def convert_response(
     return to_partial_metadata(data, form)
 
 
-def _columns(session: Session, data: Mapping[str, Any]) -> Iterable[Column]:
+def _columns(session: Backend, data: Mapping[str, Any]) -> Iterable[Column]:
     kind = data["kind"].removesuffix("List")
     group, _, version = data["apiVersion"].rpartition("/")
     if "." not in group:
@@ -454,7 +473,7 @@ def _columns(session: Session, data: Mapping[str, Any]) -> Iterable[Column]:
 
 
 def encode_watch_events(
-    session: Session, stream: WatchStream, events: Iterable[WatchEvent], first: bool
+    session: Backend, stream: WatchStream, events: Iterable[WatchEvent], first: bool
 ) -> bytes:
     """Encode watch events, one per line. With ``first``, a table includes its column
     definitions.

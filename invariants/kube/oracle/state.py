@@ -46,6 +46,12 @@ def has_leader_election(plane: ControlPlane) -> bool:
 
 
 @depends_on("config")
+def has_real_components(plane: ControlPlane) -> bool:
+    """Return whether any component is a real program. This is a predicate for ``needs=``."""
+    return bool(plane.config.real_components)
+
+
+@depends_on("config")
 def has_static_pods(plane: ControlPlane) -> bool:
     """Return whether any node has a static pod. This is a predicate for ``needs=``."""
     return bool(plane.config.static_pods)

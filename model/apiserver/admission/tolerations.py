@@ -18,11 +18,15 @@ _TAINTS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 def with_tolerations(about: About) -> Pod:
     """Return the pod with the not-ready and unreachable tolerations, unless it has its own."""
     pod: Pod = about.obj
-    tolerations = pod.spec.tolerations
-    for key in _TAINTS:
-        if not any(
-            each.key in (key, "") and each.effect in ("NoExecute", "") for each in tolerations
-        ):
-            added = Toleration(key, "Exists", "", "NoExecute", TOLERATED_SECONDS)
-            tolerations = (*tolerations, added)
+    tolerations = (*pod.spec.tolerations, *missing_tolerations(pod))
     return evolve(pod, spec=evolve(pod.spec, tolerations=tolerations))
+
+
+def missing_tolerations(pod: Pod) -> tuple[Toleration, ...]:
+    """Return the default tolerations for the taints that the pod does not tolerate itself."""
+    own = [each for each in pod.spec.tolerations if each.effect in ("NoExecute", "")]
+    return tuple(
+        Toleration(key, "Exists", "", "NoExecute", TOLERATED_SECONDS)
+        for key in _TAINTS
+        if not any(each.key in (key, "") for each in own)
+    )

@@ -1,0 +1,132 @@
+"""Actions of real components: stock programs that run in place of the model's controllers.
+
+The process of a component in ``KubeConfig.real_components`` keeps its informers, which record the
+events that the program has been sent, but it never reconciles. Each request of the program is an
+action that leaves it pending in that process, like any other. Delays, faults and crashes thus apply
+to it unchanged, and a trace replays without the program. No driver generates these actions.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.client.asks import Reconciled, Reconciling
+from wavetank.model.cluster.cast import Cast
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.failures import OfProcess
+from wavetank.model.cluster.handling import end_process
+from wavetank.model.cluster.processes import spawn
+from wavetank.model.program import program
+from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
+from wavetank.model.world import Action, Observation, Rule, Transition
+
+Moved = Transition[ControlPlane]
+
+
+@frozen
+class IssueRequest(OfProcess):
+    """A real component sends a request, which the API server has not handled yet.
+
+    ``method``, ``path``: the HTTP method, and the path including the query string.
+    ``content_type``, ``body``: the body's media type and text.
+    """
+
+    method: str = "GET"
+    path: str = "/"
+    content_type: str = "application/json"
+    body: str = ""
+
+    def sentence(self) -> str:
+        return f"the real {self.process} sends {self.method} {self.path}"
+
+
+@frozen
+class FailByItself(OfProcess):
+    """A real component exits or hangs without an injected fault. ``reason``: what it did."""
+
+    reason: str = ""
+
+    def sentence(self) -> str:
+        return f"the real {self.process} {self.reason}"
+
+
+@frozen
+class ComponentFailed(Observation):
+    """The real ``process`` exited or hung, as ``reason`` says."""
+
+    process: ProcessName
+    reason: str
+
+    def sentence(self) -> str:
+        return f"the real {self.process} {self.reason}"
+
+
+@frozen
+class CompareReleases(Action):
+    """The recovered cluster is compared with the same run on another release.
+
+    ``release``: the other release. ``outcome``: the objects that it left, as JSON.
+    """
+
+    release: str
+    outcome: str
+
+    def sentence(self) -> str:
+        return f"the cluster is compared with the same run on Kubernetes {self.release}"
+
+
+@frozen
+class ReleasesCompared(Observation):
+    """Two releases were compared. The fields are those of :class:`CompareReleases`."""
+
+    release: str
+    outcome: str
+
+    def sentence(self) -> str:
+        return f"the run on Kubernetes {self.release} has ended"
+
+
+@program
+def _awaiting(request: Any) -> Reconciling:
+    """Wait for the response to a real component's request."""
+    yield request
+    return Reconciled()
+
+
+def _why_not(plane: ControlPlane, action: OfProcess) -> str | None:
+    if action.process not in plane.processes or not plane.is_real(action.process):
+        return "the process is not a real component"
+    return None if plane.processes[action.process].up else "the process is down"
+
+
+def real_component_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
+    """Return the rules for what real components do."""
+
+    def issue(plane: ControlPlane, action: IssueRequest) -> Moved:
+        # Imported on demand: the HTTP layer is slow to import.
+        from wavetank.model.apiserver.forwarding import typed_request
+        from wavetank.model.apiserver.http import HttpRequest
+
+        path, _, query = action.path.partition("?")
+        agent = "kube-scheduler" if "scheduler" in action.process else "kube-controller-manager"
+        sent = HttpRequest(
+            action.method, path, query, action.content_type, body=action.body, user_agent=agent
+        )
+        return spawn(plane, cast[action.process], sent, _awaiting, (typed_request(sent),))
+
+    def fail(plane: ControlPlane, action: FailByItself) -> Moved:
+        seen = ComponentFailed(action.process, action.reason)
+        return Transition(end_process(cast, plane, action.process), (seen,))
+
+    def compare(plane: ControlPlane, action: CompareReleases) -> Moved:
+        return Transition(plane, (ReleasesCompared(action.release, action.outcome),))
+
+    def has_any(plane: ControlPlane) -> bool:
+        return bool(plane.config.real_components)
+
+    return (
+        Rule(IssueRequest, issue, lambda plane: ((),) * 5, _why_not, allowed=has_any),
+        Rule(FailByItself, fail, lambda plane: ((), ()), _why_not, allowed=has_any),
+        Rule(CompareReleases, compare, lambda plane: ((), ()), allowed=has_any),
+    )

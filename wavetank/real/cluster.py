@@ -1,0 +1,66 @@
+"""Completes a configuration with what real components expect and the ``kube`` model leaves out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.service import Service
+from wavetank.model.api.times import format_time
+from wavetank.model.apiserver.ranges import address_at
+from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
+from wavetank.model.cluster.cast import component_of
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.evolve import evolve
+from wavetank.model.world import Model
+from wavetank.model.worlds.served import BEGINS
+from wavetank.real.programs import PROGRAMS, SCHEDULER
+
+_FIRST_ADDRESS = 10
+
+
+def replaceable_components(model: Model[Any], config: KubeConfig) -> tuple[str, ...]:
+    """Return the components of a cluster for which a real program can stand in."""
+    names = map(component_of, model.start(evolve(config, warm_up=0)).names)
+    has_profiles = any(each != type(each)() for each in config.schedulers)
+    return tuple(
+        name
+        for name in dict.fromkeys(names)
+        if name in PROGRAMS and not (name == SCHEDULER and has_profiles)
+    )
+
+
+def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfig:
+    """Return the configuration in which these components are real.
+
+    Without any, it is the same cluster for the model alone. A warm-up is removed, because the real
+    components must take part in it.
+    """
+    objects, edits = config.objects, config.edits
+    if not config.gives_addresses:
+        services = [key_of(each) for each in (*objects, *edits) if isinstance(each, Service)]
+        objects, edits = (
+            tuple(_with_address(each, services) for each in some) for some in (objects, edits)
+        )
+    used = {each.metadata.namespace for each in (*objects, *edits)} - {"", "default"}
+    used -= {each.metadata.name for each in (*objects, *edits) if isinstance(each, Namespace)}
+    return evolve(
+        config,
+        objects=(*objects, *(Namespace(ObjectMeta(name, "")) for name in sorted(used))),
+        edits=edits,
+        begins=config.begins or format_time(BEGINS),
+        flags=config.flags.update({FULL_STATUS: 1, BUDGET_CONDITIONS: 1}),
+        warm_up=0,
+        real_components=tuple(components),
+    )
+
+
+def _with_address(obj: Any, services: list[str]) -> Any:
+    """Give a Service a cluster IP. Real controllers would take it for a headless one otherwise."""
+    if not isinstance(obj, Service) or obj.spec.cluster_ip or obj.spec.type == "ExternalName":
+        return obj
+    address = address_at(_FIRST_ADDRESS + services.index(key_of(obj)), "IPv4")
+    rest = obj.spec.rest.update({"ipFamilies": ("IPv4",), "clusterIPs": (address,)})
+    return evolve(obj, spec=evolve(obj.spec, cluster_ip=address, rest=rest))

@@ -1,0 +1,97 @@
+"""The stock program, and its arguments, that stands in for each of the model's controllers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+
+from attrs import frozen
+
+from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.operators.process.group import KUBECONFIG_PLACEHOLDER
+from wavetank.real.releases import Release
+
+SCHEDULER = "scheduler"
+NODE_LIFECYCLE = "node-lifecycle-controller"
+
+
+@frozen
+class Program:
+    """How a component runs.
+
+    - ``controller``: its name in ``--controllers``; "" for kube-scheduler.
+    - ``workers``: the word in its ``--concurrent-*-syncs`` flag; "" if it has none.
+    - ``workers_since``: the first minor release with that flag.
+    - ``short_timers``: seconds within which it finishes work that the model does at once, such as
+      batching events or retrying.
+    - ``discovers``: it acts on every kind that discovery lists.
+    """
+
+    controller: str
+    workers: str = ""
+    workers_since: int = 0
+    short_timers: float = 0.11
+    discovers: bool = False
+
+
+_COLLECTOR = Program("garbagecollector", "gc", discovers=True)
+
+PROGRAMS: Mapping[str, Program] = {
+    SCHEDULER: Program("", short_timers=2.01),
+    "batch-garbage-collector": _COLLECTOR,
+    "config-garbage-collector": _COLLECTOR,
+    "cronjob-controller": Program("cronjob", "cron-job", 28),
+    "daemonset-controller": Program("daemonset", "daemonset", 32),
+    "deployment-controller": Program("deployment", "deployment"),
+    "disruption-controller": Program("disruption"),
+    "endpoint-controller": Program("endpoint", "endpoint"),
+    "endpointslice-controller": Program("endpointslice", "service-endpoint", short_timers=1.01),
+    "garbage-collector": _COLLECTOR,
+    "job-controller": Program("job", "job", 28, short_timers=1.01),
+    "namespace-controller": Program("namespace", "namespace", short_timers=5.01, discovers=True),
+    NODE_LIFECYCLE: Program("nodelifecycle"),
+    "persistentvolume-binder-controller": Program("persistentvolume-binder"),
+    "persistentvolume-protection-controller": Program("pv-protection"),
+    "persistentvolumeclaim-protection-controller": Program("pvc-protection"),
+    "pod-garbage-collector": Program("podgc"),
+    "replicaset-controller": Program("replicaset", "replicaset"),
+    "resourcequota-controller": Program("resourcequota", "resource-quota", discovers=True),
+    "serviceaccount-controller": Program("serviceaccount"),
+    "sets-garbage-collector": _COLLECTOR,
+    "statefulset-controller": Program("statefulset", "statefulset"),
+    "ttl-after-finished-controller": Program("ttl-after-finished", "ttl-after-finished"),
+}
+"""The components that can be real, by their names in the model."""
+
+GO_VARIABLES = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "400MiB"}
+"""One thread makes the order of goroutines nearly repeatable. A run is too short to need a GC."""
+
+_COMMON_FLAGS = (
+    f"--kubeconfig={KUBECONFIG_PLACEHOLDER}",
+    "--secure-port=0",  # it listens on no port
+    "--bind-address=127.0.0.1",
+    "--leader-elect=false",  # the model holds the elections, and starts the winner
+    "--kube-api-content-type=application/json",
+    "--kube-api-qps=-1",
+    "--kube-api-burst=9999",
+)
+_SEPARATE_TAINT_EVICTION = 29
+"""The minor release since which taint-based eviction is a controller of its own."""
+
+
+def command_for(component: str, release: Release, config: KubeConfig, home: Path) -> list[str]:
+    """Return the command that runs one component, with one worker."""
+    program = PROGRAMS[component]
+    if not program.controller:
+        return [str(release.scheduler), *_COMMON_FLAGS]
+    controllers = program.controller
+    if component == NODE_LIFECYCLE and release.minor >= _SEPARATE_TAINT_EVICTION:
+        controllers += ",taint-eviction-controller"
+    flags = [f"--controllers={controllers}", f"--flex-volume-plugin-dir={home}"]
+    if program.workers and release.minor >= program.workers_since:
+        flags.append(f"--concurrent-{program.workers}-syncs=1")
+    for flag, value in config.flags.items():
+        if flag not in (FULL_STATUS, BUDGET_CONDITIONS):
+            flags.append(f"--{flag}={value}{'s' * flag.endswith('period')}")
+    return [str(release.controller_manager), *_COMMON_FLAGS, *flags]

@@ -1,0 +1,182 @@
+"""Trials: scenarios to play with real components, from the seed corpus or newly generated."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from random import Random
+
+from attrs import evolve, frozen
+
+from wavetank.generation.clusters import Cluster, build_cluster, mutate_cluster, random_cluster
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.clock import due_in
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.world import Model
+from wavetank.real.cluster import completed_config, replaceable_components
+from wavetank.real.player import RealPlayer
+from wavetank.real.recovery import recover, require_decided
+from wavetank.real.releases import Release
+from wavetank.real.run import PHASE, RealRun
+from wavetank.runs.run import Run
+from wavetank.scenarios.phrases import PhraseWriter
+from wavetank.scenarios.player import Player
+from wavetank.scenarios.search import OPENINGS
+from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+
+COMPONENT_OF_SUBJECT = {
+    "deployment|two_deployments|stalled_rollout": "deployment-controller",
+    "replica_set|pod_adoption|scale_down": "replicaset-controller",
+    "stateful_set": "statefulset-controller",
+    "daemon_set": "daemonset-controller",
+    "job|indexed_job": "job-controller",
+    "cron_": "cronjob-controller",
+    "finished_job": "ttl-after-finished-controller",
+    "pod_eviction|workload_budget": "disruption-controller",
+    "service_endpoints|slice_packing|workload_service": "endpointslice-controller",
+    "namespace_deletion": "namespace-controller",
+    "cascading_deletion|nested_owners": "garbage-collector",
+    "owner_graph": "config-garbage-collector",
+    "pod_garbage": "pod-garbage-collector",
+    "unreachable_nodes|taint_eviction": "node-lifecycle-controller",
+    "pod_quota|object_quota|workload_quota|quota_resize": "resourcequota-controller",
+    "claim_binding": "persistentvolume-binder-controller",
+    "leader_election|api_server_failover|old_replicasets": "replicaset-controller",
+    "preemption|node_(cap|sel|sco)|pod_affinity|topology_spread|spread_replicas": "scheduler",
+    "scheduled_resize|volume_scheduling": "scheduler",
+}
+"""The component that the clusters of a subject are about, by a pattern for the subject's start."""
+
+
+@frozen
+class Trial:
+    """A ``scenario``, the ``components`` that are real in it, and the settings of a ``RealRun``."""
+
+    scenario: Scenario
+    components: tuple[str, ...]
+    phase: float = PHASE
+    in_bursts: bool = False
+
+    @property
+    def subject(self) -> str:
+        """The family of clusters that it belongs to, or ""."""
+        return subject_of(self.scenario)
+
+    def to_json(self) -> str:
+        """Return the trial as one line of JSON."""
+        settings = {"real": self.components, "phase": self.phase, "bursts": self.in_bursts}
+        return json.dumps(json.loads(self.scenario.to_json()) | settings)
+
+    @classmethod
+    def from_json(cls, line: str) -> Trial:
+        """Parse what :meth:`to_json` returns."""
+        data = json.loads(line)
+        return cls(Scenario.from_json(line), tuple(data["real"]), data["phase"], data["bursts"])
+
+
+def subject_of(scenario: Scenario) -> str:
+    """Return the subject, variant or template of a scenario's cluster, or ""."""
+    recipe = scenario.recipe
+    return str(recipe.get("subject") or recipe.get("variant") or recipe.get("template") or "")
+
+
+def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
+    """Return the trial of a scenario, or None if it is about nothing that can be real.
+
+    The component of its subject is real, and so is any whose requests the script disturbs.
+    """
+    try:
+        present = replaceable_components(model, build_cluster(scenario.recipe).config)
+    except ValueError:  # the API server rejects one of the objects
+        return None
+    subject = subject_of(scenario)
+    about = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
+    sites = [each.split()[1].partition(":")[0] for each in scenario.script if each[:3] == "at "]
+    names = [name for name in (*about, *sites) if name in present]
+    if not names and "subject" not in scenario.recipe:
+        names = [name for name in present if name.endswith("-controller")][:1] or [*present[:1]]
+    return Trial(scenario, tuple(dict.fromkeys(names))) if names else None
+
+
+def new_trial(model: Model[ControlPlane], random: Random, seeds: Sequence[Scenario]) -> Trial | None:
+    """Return a new trial that derives from one of ``seeds``. None means: try again.
+
+    The script is written while the model alone plays it, because phrases depend on the state.
+    """
+    parent, draw = random.choice(seeds), random.random()
+    cluster, prefix = build_cluster(parent.recipe), parent.script
+    if draw < 0.35 and "subject" in parent.recipe:
+        cluster, prefix = random_cluster(random, subject_of(parent)), random.choice(OPENINGS)
+    elif draw < 0.6:
+        cluster = mutate_cluster(cluster, random)
+    cut = random.choice((len(prefix), random.randint(0, len(prefix))))
+    try:
+        author = _model_player(model, cluster)
+    except ValueError:
+        return None
+    for command in prefix[:cut]:
+        author.play(command)
+    writer = PhraseWriter(author, random, Counter())
+    for _ in range(random.choice((1, 2, 2, 3))):
+        writer.play_phrase()
+    trial = trial_of(model, Scenario(cluster.recipe, (*author.script, *prefix[cut:])))
+    if trial is None:
+        return None
+    others = random.sample(replaceable_components(model, cluster.config), 1)
+    return evolve(
+        trial,
+        components=tuple(dict.fromkeys((*trial.components, *others[: random.random() < 0.3]))),
+        phase=random.choice((PHASE, PHASE, 0.0, 0.9)),
+        in_bursts=random.random() < 0.4,
+    )
+
+
+def seeds_by_subject() -> Iterator[Scenario]:
+    """Yield the seed corpus so that the subjects take turns, each with its best seeds first."""
+    ranks: Counter[str] = Counter()
+    ranked = []
+    for seed in shipped_seeds():
+        ranks[subject_of(seed)] += 1
+        ranked.append((ranks[subject_of(seed)], seed))
+    yield from (seed for _, seed in sorted(ranked, key=lambda each: each[0]))
+
+
+def play(trial: Trial, checker: Checker[ControlPlane], release: Release) -> RealRun:
+    """Play a trial to the end of its recovery. Raises ``CannotJudge`` if it has no verdict."""
+    cluster = build_cluster(trial.scenario.recipe)
+    script = _without_model_timers(checker.layer, cluster, trial.scenario.script)
+    config = completed_config(cluster.config, trial.components)
+    with RealRun(checker, config, release, phase=trial.phase, in_bursts=trial.in_bursts) as run:
+        player = RealPlayer(run, evolve(cluster, config=config))
+        for command in (*("wait 1",) * cluster.config.warm_up, *script, "release", "settle"):
+            player.play(command)
+        if not run.findings:
+            recover(run)
+    require_decided(run)
+    return run
+
+
+def _model_player(model: Model[ControlPlane], cluster: Cluster) -> Player:
+    config = evolve(completed_config(cluster.config, ()), warm_up=cluster.config.warm_up)
+    return Player(Run(model, config, Checker.of(model, ())), evolve(cluster, config=config))
+
+
+def _without_model_timers(
+    model: Model[ControlPlane], cluster: Cluster, script: tuple[str, ...]
+) -> tuple[str, ...]:
+    """Replace each step to the next timer by the time that it takes in the model.
+
+    A real program has too many periodic timers for its next one to mean anything.
+    """
+    if not any(command.startswith("timer") for command in script):
+        return script
+    player, commands = _model_player(model, cluster), []
+    for command in script:
+        name, *words = command.split()
+        for each in ["timer 1"] * int(words[0] if words else 1) if name == "timer" else [command]:
+            waits = due_in(player.run.world)[:1]
+            commands += [f"jump {seconds}" for seconds in waits] if name == "timer" else [each]
+            player.play(each)
+    return tuple(commands)
