@@ -31,7 +31,8 @@ def around(plane: ControlPlane, controller: Controller) -> Around:
     machine = plane.machines[controller.node] if controller.node else None
     synced = None
     tracks, reads = controller.tracks_its_writes, controller.reads_its_writes
-    if tracks or (reads and plane.config.stale_controller_consistency):
+    waits = tracks or (reads and plane.config.stale_controller_consistency)
+    if waits and not plane.is_real(controller.name):
         synced = tuple([plane.synced(controller.name, s) for s in plane.watched_by(controller)])
     return Around(plane.view(controller), machine, synced, tracks)
 

@@ -58,7 +58,9 @@ def recover(run: RealRun) -> tuple[Finding, ...]:
 def require_decided(run: RealRun) -> None:
     """Raise :class:`CannotJudge` if the run's outcome depends on timers that could not fire."""
     if run.findings and run.has_skipped_time:
-        raise CannotJudge(f"it needs timers, and the programs run in real time: {run.why_real_time}")
+        raise CannotJudge(
+            f"it needs timers, and the programs run in real time: {run.why_real_time}"
+        )
 
 
 def recorded_run(run: RealRun) -> Run[ControlPlane]:

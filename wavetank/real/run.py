@@ -289,7 +289,9 @@ class RealRun(Run[ControlPlane]):
         if self.requests > MAX_REQUESTS:
             raise CannotJudge(f"{name} has sent more than {MAX_REQUESTS} requests")
         media_type = request.headers.get("content-type", "application/json")
-        issue = IssueRequest(name, request.method, request.target, media_type, request.body.decode())
+        issue = IssueRequest(
+            name, request.method, request.target, media_type, request.body.decode()
+        )
         row, waiting = self.layer.rule_of(issue), self.world.processes[name].running
         assert row is not None
         super().take(row, issue)

@@ -100,7 +100,9 @@ def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
     return Trial(scenario, tuple(dict.fromkeys(names))) if names else None
 
 
-def new_trial(model: Model[ControlPlane], random: Random, seeds: Sequence[Scenario]) -> Trial | None:
+def new_trial(
+    model: Model[ControlPlane], random: Random, seeds: Sequence[Scenario]
+) -> Trial | None:
     """Return a new trial that derives from one of ``seeds``. None means: try again.
 
     The script is written while the model alone plays it, because phrases depend on the state.

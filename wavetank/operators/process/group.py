@@ -151,6 +151,14 @@ class ProcessGroup(Process):
             entries = list(_read_entries(iter(tasks)))
         return all(each.state in "SIZ" for each in entries)
 
+    @property
+    def cpu_seconds(self) -> float:
+        """The CPU time that the leader has used, or 0 where the system does not tell."""
+        with suppress(OSError):
+            times = (_PROC / f"{self.pid}/stat").read_bytes().rpartition(b")")[2].split()[11:13]
+            return sum(map(int, times)) / os.sysconf("SC_CLK_TCK")
+        return 0.0
+
     def kill(self) -> None:
         """Send SIGKILL to all processes, and wait for the leader to exit."""
         if (leader := self.pid) is None:

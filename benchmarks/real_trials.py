@@ -1,0 +1,109 @@
+"""Play trials against real binaries, and list every alarm, without repeating or shrinking it.
+
+    real_trials.py DIR seeds [PATTERN] [--part I/N]   the seed corpus, or the subjects that match
+    real_trials.py DIR new FIRST COUNT [PATTERN]      new trials, each from its own random seed
+    real_trials.py DIR story NAME...                  print what happens in `seed:17` or `new:4001`
+
+Each alarm is one line of JSON. The last line has the number of runs, and their rate for each minute
+of CPU time, which includes the real programs'.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import re
+from collections import Counter
+from collections.abc import Iterator
+from random import Random
+
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.real.component import CannotJudge
+from wavetank.real.invariants import real_checker
+from wavetank.real.releases import find_release
+from wavetank.real.run import RealRun
+from wavetank.real.trials import Trial, new_trial, play, trial_of
+from wavetank.scenarios.seed_corpus import shipped_seeds
+from wavetank.worlds import model_named
+
+KUBE = model_named("kube")
+
+
+def trial_named(name: str) -> Trial | None:
+    """Return the trial `seed:NUMBER` or `new:SEED`, or one that is given as JSON."""
+    if name.startswith("{"):
+        return Trial.from_json(name)
+    source, _, number = name.partition(":")
+    if source == "seed":
+        return trial_of(KUBE, shipped_seeds()[int(number)])
+    return new_trial(KUBE, Random(int(number)), shipped_seeds())
+
+
+def story(run: RealRun) -> Iterator[str]:
+    """Yield the writes of a run, and the steps that are not routine."""
+    routine = ("catch_up", "send", "receive", "server_receives", "issue_request")
+    state = KUBE.start(run.config)
+    began = state.clock
+    for action in run.actions:
+        step = KUBE.step(state, action)
+        state = step.state
+        if action.kind() not in routine:
+            yield f"{state.clock - began:5} {action.sentence()}"
+        elif action.kind() == "issue_request":
+            yield f"{state.clock - began:5} {action.sentence()} {vars_of(action)}"
+        for seen in step.observed:
+            is_failure = not getattr(getattr(seen, "response", None), "ok", True)
+            if is_failure or (isinstance(seen, ApiEvent) and seen.kind != "Lease"):
+                yield f"        {seen.sentence()}"
+
+
+def vars_of(action: object) -> str:
+    """Return as much of a request's body as $BODY_CHARACTERS asks for."""
+    return str(getattr(action, "body", ""))[: int(os.environ.get("BODY_CHARACTERS", "0"))].strip()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(usage=__doc__)
+    parser.add_argument("folder")
+    parser.add_argument("mode", choices=("seeds", "new", "story"))
+    parser.add_argument("words", nargs="*")
+    parser.add_argument("--part", default="0/1")
+    options = parser.parse_args()
+    release, checker, words = find_release(options.folder), real_checker(KUBE), options.words
+    if options.mode == "seeds":
+        names = [f"seed:{number}" for number in range(len(shipped_seeds()))]
+    elif options.mode == "new":
+        first, count, *words = words
+        names = [f"new:{int(first) + number}" for number in range(int(count))]
+    else:
+        names, words = words, []
+    part, parts = map(int, options.part.split("/"))
+    counts, began = Counter[str](), sum(os.times()[:4])
+    for name in names[part::parts]:
+        trial = trial_named(name)
+        about = [trial.subject, *trial.components] if trial else []
+        if trial is None or not any(re.match("".join(words), each) for each in about):
+            continue
+        counts["runs"] += 1
+        line = {"name": name, "subject": trial.subject, "real": trial.components}
+        try:
+            run = play(trial, checker, release)
+        except CannotJudge as error:
+            counts["undecided"] += 1
+            print(json.dumps(line | {"undecided": str(error)}), flush=True)
+            continue
+        if options.mode == "story":
+            print(trial.to_json(), *story(run), sep="\n")
+        counts["without requests"] += not run.requests
+        if run.findings:
+            counts["alarms"] += 1
+            found = {"invariant": run.findings[0].invariant.name}
+            print(json.dumps(line | found | {"evidence": run.findings[0].evidence}), flush=True)
+    seconds = sum(os.times()[:4]) - began
+    rate = {"cpu_seconds": round(seconds), "per_cpu_minute": round(60 * counts["runs"] / seconds)}
+    print(json.dumps({"release": release.version, **counts, **rate}))
+
+
+if __name__ == "__main__":
+    main()
