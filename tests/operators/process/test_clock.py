@@ -9,6 +9,7 @@ import time
 from contextlib import closing
 from math import inf
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -121,7 +122,7 @@ def test_the_clock_stands_still(manager):
     manager.group.clock.set(now - 5)
     assert manager.settle() == pytest.approx(timer, abs=0.005)
     assert (manager.lists, manager.group.clock.now) == (1, now)
-    assert "I0909 01:46:40.0" in manager.group.log.read_text()
+    assert "I0909 01:46:40." in manager.group.log.read_text()
 
 
 @linux
@@ -165,7 +166,7 @@ def test_a_killed_program_starts_again_and_leaves_no_file_open(manager):
         return len(list(Path("/proc/self/fd").iterdir()))
 
     assert restart(START) >= restart(START + 86_400)
-    assert "I0910 01:46:40.0" in manager.group.log.read_text()
+    assert "I0910 01:46:40." in manager.group.log.read_text()
 
 
 @linux
@@ -181,6 +182,17 @@ def test_a_stopped_program_is_not_idle_and_one_that_has_exited_has_no_timer(mana
     eventually(lambda: manager.group.clock.next_timer() == inf)
     manager.group.clock.set(START + 1e6)
     assert manager.group.exit_code == -signal.SIGKILL
+
+
+@linux
+def test_a_little_time_passes_during_long_work(monkeypatch):
+    counters = memoryview(bytearray(8192)).cast("q")
+    working = clock.ControlledClock(SimpleNamespace(exit_code=None), 0, counters, START)
+    monkeypatch.setattr(working, "_observe", lambda: None)
+    for cpu_ms, passed_us in ((9, 0), (11, 100), (12, 100), (22, 200)):
+        monkeypatch.setattr(working, "_cpu_time", lambda ms=cpu_ms: ms * 10**6)
+        assert working.next_timer() is None
+        assert (counters[clock._UPTIME], working.now) == (passed_us * 1000, START)
 
 
 def refuse(*_):

@@ -39,6 +39,10 @@ _CLOCK_GETTIME = bytes.fromhex(
 _READINGS, _UPTIME, _BOOT_TIME = range(_PAGE // 8, _PAGE // 8 + 3)
 """The three counters, in nanoseconds. Readings take time so that the runtime's spin loops end."""
 
+_LONG_WORK_NS, _RETRY_NS = 10_000_000, 100_000
+"""After this much CPU time without a pause, this much time passes. Go's garbage collector repeats
+a missed request to pause a goroutine only after 100 microseconds."""
+
 _FIRST_UPTIME = 10**12
 _FIRST_READING_S = 30
 """Seconds in which a program must read its clock. A Go runtime does so before any package."""
@@ -96,7 +100,11 @@ class Clock:
 
 
 class ControlledClock(Clock):
-    """A clock that stands still between calls of :meth:`set`."""
+    """A clock that stands still between calls of :meth:`set`.
+
+    The Go runtime needs some time to pass while it works, so the program's time gets ahead of
+    ``now`` by a small fraction of its CPU time.
+    """
 
     is_controlled = True
 
@@ -107,6 +115,7 @@ class ControlledClock(Clock):
         self._watched = ""  # the thread that was last seen working, or else the one in epoll
         self._last_idle: tuple[int, float] | None = None  # the CPU time, and the timer
         self._cpu_time_at_signal: int | None = None
+        self._working_since = 0  # in CPU time
         self._must_wake = self._is_closed = False
 
     @property
@@ -117,7 +126,7 @@ class ControlledClock(Clock):
     def set(self, now: float) -> None:
         """Move the clock forward to ``now``, and let the timers that are due fire."""
         if now > self._now:
-            self._counters[_UPTIME] = _nanoseconds(now) - self._counters[_BOOT_TIME]
+            self._counters[_UPTIME] += _nanoseconds(now) - _nanoseconds(self._now)
             self._now, self._must_wake = now, True
             self.next_timer()
 
@@ -130,12 +139,19 @@ class ControlledClock(Clock):
             return inf
         try:
             idle = self._observe()
+            if (
+                idle is None
+                and (cpu_time := self._cpu_time()) > self._working_since + _LONG_WORK_NS
+            ):
+                self._counters[_UPTIME] += _RETRY_NS
+                self._working_since = cpu_time
         except OSError:  # a thread has exited
             self._forget_threads()
             idle = None
         if idle is None:
             return None if self._program.exit_code is None else inf
         cpu_time, timer = idle
+        self._working_since = cpu_time
         if self._must_wake:
             # Only a sleeping runtime is signalled. A working one might have read the old time,
             # handle the signal, and then go to sleep with a timeout from before the change.
