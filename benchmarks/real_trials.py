@@ -20,7 +20,7 @@ from random import Random
 
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.real.component import CannotJudge
-from wavetank.real.invariants import real_checker
+from wavetank.real.invariants import known_bug_of, real_checker
 from wavetank.real.releases import find_release
 from wavetank.real.run import RealRun
 from wavetank.real.trials import Trial, new_trial, play, trial_of
@@ -97,8 +97,9 @@ def main() -> None:
             print(trial.to_json(), *story(run), sep="\n")
         counts["without requests"] += not run.requests
         if run.findings:
-            counts["alarms"] += 1
-            found = {"invariant": run.findings[0].invariant.name}
+            bug = known_bug_of(run)
+            counts["known bugs" if bug else "alarms"] += 1
+            found = {"invariant": run.findings[0].invariant.name} | ({"bug": bug} if bug else {})
             print(json.dumps(line | found | {"evidence": run.findings[0].evidence}), flush=True)
     seconds = sum(os.times()[:4]) - began
     rate = {"cpu_seconds": round(seconds), "per_cpu_minute": round(60 * counts["runs"] / seconds)}

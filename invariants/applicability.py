@@ -84,6 +84,8 @@ def judges_real_components(invariant: Invariant) -> bool:
     """
     if invariant.level is Level.REFERENCE or invariant.kind is Kind.SOMETIMES:
         return False
+    if invariant.level is Level.ANOMALY and not invariant.is_public:
+        return False
     return not invariant.check.__module__.startswith(f"{_PREFIX}apiserver.")
 
 

@@ -75,7 +75,9 @@ class Anomaly(Defect):
     """Behaviour of real Kubernetes or etcd today, which the unmodified model also exhibits.
 
     ``breaks`` names the invariants that are known not to hold, and ``holds`` the weaker ones that
-    must still hold. No function is replaced.
+    must still hold. No function is replaced. With ``is_bug``, the behaviour is neither documented
+    nor accepted upstream, so a hunt of real binaries reports it instead of excusing it.
     """
 
     holds: tuple[str, ...] = field(default=(), converter=present_names)
+    is_bug: bool = False
