@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from random import Random
 
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.real.component import CannotJudge
+from wavetank.real.component import CannotJudge, LacksFeature
 from wavetank.real.invariants import known_bug_of, real_checker
 from wavetank.real.releases import find_release
 from wavetank.real.run import RealRun
@@ -89,6 +89,9 @@ def main() -> None:
         line = {"name": name, "subject": trial.subject, "real": trial.components}
         try:
             run = play(trial, checker, release)
+        except LacksFeature as error:
+            counts.update({"runs": -1, f"skipped: {error}": 1})
+            continue
         except CannotJudge as error:
             counts["undecided"] += 1
             print(json.dumps(line | {"undecided": str(error)}), flush=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+from wavetank.model.api.batch import CronJob, Job, JobTemplate
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.service import Service
@@ -13,12 +14,16 @@ from wavetank.model.apiserver.ranges import address_at
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.job.tally import TRACKING
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Model
 from wavetank.model.worlds.served import BEGINS
 from wavetank.real.programs import PROGRAMS, SCHEDULER
 
 _FIRST_ADDRESS = 10
+
+_WAITS_FOR_OWN_WRITES, _TRACKS_ALL_JOBS = 36, 27
+"""The first minor releases with ``stale_controller_consistency``, and with only tracked Jobs."""
 
 
 def replaceable_components(model: Model[Any], config: KubeConfig) -> tuple[str, ...]:
@@ -55,6 +60,26 @@ def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfi
         warm_up=0,
         real_components=tuple(components),
     )
+
+
+def config_for_release(config: KubeConfig, minor: int) -> KubeConfig:
+    """Return the configuration that says what a release does, so that the right excuses apply."""
+    if minor < _WAITS_FOR_OWN_WRITES:
+        config = evolve(config, stale_controller_consistency=False)
+    if minor < _TRACKS_ALL_JOBS and "job-controller" in config.real_components:
+        objects, edits = (tuple(map(_tracked, some)) for some in (config.objects, config.edits))
+        config = evolve(config, objects=objects, edits=edits)
+    return config
+
+
+def _tracked(obj: Any) -> Any:
+    """Mark a Job for tracking with finalizers, as the API servers of old releases do."""
+    if isinstance(obj, CronJob):
+        return evolve(obj, spec=evolve(obj.spec, job_template=_tracked(obj.spec.job_template)))
+    if not isinstance(obj, Job | JobTemplate):
+        return obj
+    annotations = obj.metadata.annotations.set(TRACKING, "")
+    return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
 
 
 def _with_address(obj: Any, services: list[str]) -> Any:

@@ -58,6 +58,10 @@ class CannotJudge(Exception):
     """The run cannot go on, for a reason that says nothing about Kubernetes."""
 
 
+class LacksFeature(CannotJudge):
+    """The cluster uses a feature that the release does not have, so the run is skipped."""
+
+
 class RealComponent:
     """The program of the process ``name``. ``current`` returns the state of the run.
 

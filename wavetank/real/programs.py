@@ -10,6 +10,7 @@ from attrs import frozen
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.operators.process.group import KUBECONFIG_PLACEHOLDER
+from wavetank.real.features import gates_to_enable
 from wavetank.real.releases import Release
 
 SCHEDULER = "scheduler"
@@ -83,15 +84,17 @@ _SEPARATE_TAINT_EVICTION = 29
 def command_for(component: str, release: Release, config: KubeConfig, home: Path) -> list[str]:
     """Return the command that runs one component, with one worker."""
     program = PROGRAMS[component]
+    gates = gates_to_enable(component, release.minor, config)
+    flags = [*_COMMON_FLAGS, *(f"--feature-gates={gate}=true" for gate in gates)]
     if not program.controller:
-        return [str(release.scheduler), *_COMMON_FLAGS]
+        return [str(release.scheduler), *flags]
     controllers = program.controller
     if component == NODE_LIFECYCLE and release.minor >= _SEPARATE_TAINT_EVICTION:
         controllers += ",taint-eviction-controller"
-    flags = [f"--controllers={controllers}", f"--flex-volume-plugin-dir={home}"]
+    flags += [f"--controllers={controllers}", f"--flex-volume-plugin-dir={home}"]
     if program.workers and release.minor >= program.workers_since:
         flags.append(f"--concurrent-{program.workers}-syncs=1")
     for flag, value in config.flags.items():
         if flag not in (FULL_STATUS, BUDGET_CONDITIONS):
             flags.append(f"--{flag}={value}{'s' * flag.endswith('period')}")
-    return [str(release.controller_manager), *_COMMON_FLAGS, *flags]
+    return [str(release.controller_manager), *flags]

@@ -25,7 +25,9 @@ from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.work import CatchUp, Receive, ReceiveAnswer, Relist, Send
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Row
-from wavetank.real.component import CannotJudge, ProgramFailed, RealComponent
+from wavetank.real.cluster import config_for_release
+from wavetank.real.component import CannotJudge, LacksFeature, ProgramFailed, RealComponent
+from wavetank.real.features import missing_features
 from wavetank.real.programs import NODE_LIFECYCLE
 from wavetank.real.releases import Release
 from wavetank.runs.fair_schedule import FairSchedule, Order
@@ -57,6 +59,8 @@ MAX_REAL_WAIT = 3
 class RealRun(Run[ControlPlane]):
     """A run whose ``config.real_components`` are programs of ``release``. Use it with ``with``.
 
+    Raises :class:`LacksFeature` if the release is too old for the cluster.
+
     - ``phase``: the fraction of a second by which their clocks are ahead of the model's.
     - ``in_bursts``: a program gets all its pending events at once, and not one by one.
     - ``not_started``: processes whose programs do not start until they are taken out of this set.
@@ -74,8 +78,10 @@ class RealRun(Run[ControlPlane]):
         phase: float = PHASE,
         in_bursts: bool = False,
     ) -> None:
+        if missing := missing_features(release.minor, config):
+            raise LacksFeature(f"Kubernetes {release.version} lacks {missing[0]}")
         self.components: dict[ProcessName, RealComponent] = {}
-        super().__init__(checker.layer, config, checker)
+        super().__init__(checker.layer, config_for_release(config, release.minor), checker)
         self.release, self.phase, self.in_bursts = release, phase, in_bursts
         self.not_started: set[ProcessName] = set()
         self.requests, self.recovery_began, self.why_real_time = 0, 0, ""

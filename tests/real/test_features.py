@@ -1,0 +1,70 @@
+"""Feature gates and other differences between the model and a release. No binaries are needed."""
+
+from pathlib import Path
+
+import pytest
+
+from wavetank.generation.clusters import build_cluster
+from wavetank.model.api.feature_gates import FEATURE_GATES
+from wavetank.model.controllers.job.tally import TRACKING
+from wavetank.real.cluster import completed_config, config_for_release
+from wavetank.real.component import LacksFeature
+from wavetank.real.features import FEATURES, gates_to_enable, missing_features
+from wavetank.real.invariants import real_checker
+from wavetank.real.programs import command_for
+from wavetank.real.releases import Release
+from wavetank.real.run import RealRun
+from wavetank.worlds import model_named
+
+JOBS = "job-controller"
+
+
+def cluster(subject, *components):
+    return completed_config(build_cluster({"subject": subject}).config, components)
+
+
+def release(version):
+    return Release(Path("/absent"), version, Path("manager"), Path("scheduler"))
+
+
+def test_gate_is_enabled_only_where_it_is_used_and_off_by_default():
+    config = cluster("job_failure_policy", JOBS)
+    command = command_for(JOBS, release("1.25.3"), config, Path())
+    assert [each for each in command if "gates" in each] == [
+        "--feature-gates=JobPodFailurePolicy=true"
+    ]
+    assert gates_to_enable(JOBS, 26, config) == []
+    assert gates_to_enable("scheduler", 25, config) == []
+    assert gates_to_enable(JOBS, 25, cluster("job", JOBS)) == []
+
+
+def test_run_is_skipped_if_the_release_lacks_a_feature():
+    checker = real_checker(model_named("kube"))
+    with pytest.raises(LacksFeature, match=r"Kubernetes 1\.24\.3 lacks JobPodFailurePolicy"):
+        RealRun(checker, cluster("job_failure_policy", JOBS), release("1.24.3"))
+
+
+def test_feature_that_only_the_model_needs_skips_nothing():
+    assert missing_features(24, cluster("job_failure_policy", "scheduler")) == []
+
+
+def test_feature_in_a_patch_counts_as_used():
+    assert missing_features(26, cluster("indexed_job", JOBS)) == ["ElasticIndexedJob"]
+
+
+def test_defaults_agree_with_the_gates_of_the_model():
+    shared = [each for each in FEATURES if each.gate in FEATURE_GATES]
+    assert shared
+    assert [e.default for e in shared] == [FEATURE_GATES[e.gate].default_since for e in shared]
+
+
+@pytest.mark.parametrize(("minor", "waits"), [(35, False), (36, True)])
+def test_controllers_wait_for_their_writes_only_since_1_36(minor, waits):
+    assert config_for_release(cluster("job", JOBS), minor).stale_controller_consistency is waits
+
+
+@pytest.mark.parametrize(("minor", "is_marked"), [(26, True), (27, False)])
+def test_jobs_of_old_releases_are_marked_for_tracking(minor, is_marked):
+    objects = config_for_release(cluster("job", JOBS), minor).objects
+    (job,) = (each for each in objects if each.kind == "Job")
+    assert (TRACKING in job.metadata.annotations) is is_marked

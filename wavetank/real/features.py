@@ -1,0 +1,85 @@
+"""What a release can do: the feature gates that a cluster needs, and the features that it lacks.
+
+The model has every feature below turned on. A real program gets the gates of those that the cluster
+uses and its release has off by default. If the release predates one, the run is skipped.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from functools import lru_cache
+
+from attrs import frozen
+
+from wavetank.model.api.codec import encode
+from wavetank.model.api.wire import thaw
+from wavetank.model.cluster.config import KubeConfig
+
+
+@frozen
+class Feature:
+    """A feature that the supported releases do not all have on by default.
+
+    - ``gate``: the name of its feature gate.
+    - ``first``, ``default``: the first minor releases that have it, and that have it on.
+    - ``components``: a pattern for the start of the names of the components that need it.
+    - ``use``: a pattern that finds a use in a line of :func:`_documents`.
+    """
+
+    gate: str
+    first: int
+    default: int
+    components: str
+    use: str
+
+
+_JOBS, _SETS = "job|cronjob", "statefulset"
+_TEMPLATES = "job|cronjob|deployment|replicaset|statefulset|daemonset"
+"""The controllers that copy pod templates, and so drop the fields that they do not know."""
+
+FEATURES = (
+    Feature("CronJobTimeZone", 24, 25, "cronjob", '"timeZone"'),
+    Feature("ElasticIndexedJob", 27, 27, "job", '^patch Job .*"completions"'),
+    Feature("JobBackoffLimitPerIndex", 28, 29, _JOBS, '"backoffLimitPerIndex"'),
+    Feature("JobManagedBy", 30, 32, _JOBS, '"managedBy"'),
+    Feature("JobPodFailurePolicy", 25, 26, _JOBS, '"podFailurePolicy"'),
+    Feature("JobPodReplacementPolicy", 28, 29, _JOBS, '^(?!.*FailurePolicy).*Policy": "Failed"'),
+    Feature("JobSuccessPolicy", 30, 31, _JOBS, '"successPolicy"'),
+    Feature("JobTrackingWithFinalizers", 22, 25, "job", "^(Cron)?Job "),
+    Feature("MaxUnavailableStatefulSet", 24, 37, _SETS, 'StatefulSet .*"maxUnavailable"'),
+    Feature("PodLifecycleSleepAction", 29, 30, _TEMPLATES, '"template".*"sleep": {'),
+    Feature("SidecarContainers", 28, 29, _TEMPLATES, r'"initContainers": \[[^]]*"Always"'),
+    Feature("StatefulSetAutoDeletePVC", 23, 27, _SETS, '"when(Deleted|Scaled)": "Delete"'),
+    Feature("StatefulSetStartOrdinal", 26, 27, _SETS, '"ordinals": {"start": [1-9]'),
+)
+
+
+def gates_to_enable(component: str, minor: int, config: KubeConfig) -> list[str]:
+    """Return the gates that a component needs in this cluster, and that are off by default."""
+    return [each.gate for each in _needed(component, minor, config) if each.first <= minor]
+
+
+def missing_features(minor: int, config: KubeConfig) -> list[str]:
+    """Return the gates of the features that the real components need, and that a release lacks."""
+    needed = (each for name in config.real_components for each in _needed(name, minor, config))
+    return sorted({each.gate for each in needed if minor < each.first})
+
+
+def _needed(component: str, minor: int, config: KubeConfig) -> list[Feature]:
+    return [
+        each
+        for each in FEATURES
+        if minor < each.default
+        and re.match(each.components, component)
+        and re.search(each.use, _documents(config), re.MULTILINE)
+    ]
+
+
+@lru_cache(maxsize=1)
+def _documents(config: KubeConfig) -> str:
+    """Return a line for each object (``Job {...}``) and each patch (``patch Job {...}``)."""
+    objects = (*config.objects, *config.edits, *(config.running or ()), *config.nodes)
+    lines = [f"{each.kind} {json.dumps(thaw(encode(each)))}" for each in objects]
+    lines += [f"patch {each.kind} {json.dumps(thaw(each.body))}" for each in config.patches]
+    return "\n".join(lines)
