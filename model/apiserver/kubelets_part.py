@@ -13,6 +13,7 @@ from typing import Any
 
 from wavetank.model.api.coordination import NODE_LEASES
 from wavetank.model.api.times import format_time, parse_time
+from wavetank.model.evolve import evolve
 
 ENDED = ("Succeeded", "Failed")
 
@@ -44,6 +45,33 @@ def complete(data: dict[str, Any]) -> None:
         status.setdefault("addresses", [hostname])
     elif data["kind"] == "Lease":
         _complete_lease(data["metadata"], data.get("spec") or {})
+
+
+def without_derived(status: Any, kept: Any, shown: Any) -> Any:
+    """Return the ``status`` that a client has written, less the derived parts that it sent back.
+
+    ``kept`` is the stored status of the pod or node, and ``shown`` the one that clients read.
+    Stored, those parts would be the client's own changes, and would no longer follow the kubelet.
+    """
+    if shown == kept:
+        return status
+    is_pod = hasattr(status, "start_time")
+    if is_pod and (status.start_time is None or not status.container_statuses):
+        return status  # nothing will be derived any more
+    unchanged = {
+        name: getattr(kept, name)
+        for name in ("container_statuses", "init_container_statuses", "capacity", "rest")
+        if hasattr(kept, name) and getattr(status, name) == getattr(shown, name)
+    }
+    sent = {each.type: each for each in status.conditions}
+    conditions = [
+        each if sent[each.type] in shown.conditions else sent[each.type]
+        for each in kept.conditions
+        if each.type in sent
+    ]
+    known = {each.type for each in conditions}
+    conditions += (e for e in sent.values() if e.type not in known and e not in shown.conditions)
+    return evolve(status, conditions=tuple(conditions), **unchanged)
 
 
 def _complete_lease(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:

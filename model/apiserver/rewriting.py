@@ -15,6 +15,7 @@ from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.label_validation import named
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.objects import as_stored, decode_object
 from wavetank.model.api.service import Service
 from wavetank.model.api.validation import not_a_finalizer
 from wavetank.model.apiserver.addresses import give_back, give_to
@@ -30,9 +31,12 @@ from wavetank.model.apiserver.change import (
 from wavetank.model.apiserver.definitions import after_the_last, served_as_defined
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.kubelets_part import without_derived
 from wavetank.model.apiserver.pod_parts import PARTS, with_part
+from wavetank.model.apiserver.rendering import object_data
 from wavetank.model.apiserver.requests import Removed, Response
 from wavetank.model.apiserver.services import with_kept_addresses, without_needless
+from wavetank.model.apiserver.spelling import as_kept
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared
 from wavetank.model.etcd.requests import KeyValue
@@ -110,6 +114,9 @@ def _rewritten(found: KeyValue, obj: Any, terms: Terms, subresource: str) -> Pre
             return invalid(stored.kind, key_of(stored), tuple(causes))
         return replaced(found, with_servers_part(stored, obj, terms), terms)
     if subresource == "status":
+        if terms.in_full and stored.kind in ("Pod", "Node"):
+            shown = as_kept(as_stored(decode_object(object_data(stored, 0, "v1", terms.release))))
+            obj = evolve(obj, status=without_derived(obj.status, stored.status, shown.status))
         return with_status(found, status_part(stored, obj), terms)
     if subresource in PARTS:
         return with_part(found, obj, subresource, terms)

@@ -14,11 +14,12 @@ from wavetank.model.apiserver.ranges import address_at
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.job.tally import TRACKING
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Model
 from wavetank.model.worlds.served import BEGINS
-from wavetank.real.programs import PROGRAMS, SCHEDULER
+from wavetank.real.programs import NODE_LIFECYCLE, PROGRAMS, SCHEDULER
 
 _FIRST_ADDRESS = 10
 
@@ -51,14 +52,18 @@ def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfi
         )
     used = {each.metadata.namespace for each in (*objects, *edits)} - {"", "default"}
     used -= {each.metadata.name for each in (*objects, *edits) if isinstance(each, Namespace)}
+    real = tuple(components)
+    absorbed = {CORDON_TAINT.name} if NODE_LIFECYCLE in real else set()  # upstream, they are one
     return evolve(
         config,
+        controllers=tuple(each for each in config.controllers if each not in absorbed),
+        extra_controllers=tuple(each for each in config.extra_controllers if each not in absorbed),
         objects=(*objects, *(Namespace(ObjectMeta(name, "")) for name in sorted(used))),
         edits=edits,
         begins=config.begins or format_time(BEGINS),
         flags=config.flags.update({FULL_STATUS: 1, BUDGET_CONDITIONS: 1}),
         warm_up=0,
-        real_components=tuple(components),
+        real_components=real,
     )
 
 

@@ -68,7 +68,10 @@ def _why_it_may_stay(plane: ControlPlane, evictor: str, pod: Pod, times: TaintTi
     name = pod.spec.node_name
     nodes = plane.object(Node.kind, name), last_delivered(plane, evictor, Node.kind, name)
     taints = (taint for node in nodes for taint in _evicting_taints(node))
-    if all(_tolerated_seconds(plane, pod, each) == float("inf") for each in taints):
+    is_orphan = None in nodes  # deleting a Node cancels no timer
+    if not is_orphan and all(
+        _tolerated_seconds(plane, pod, each) == float("inf") for each in taints
+    ):
         return f"node {name} has no NoExecute taint that limits its stay"
     due = min(
         (

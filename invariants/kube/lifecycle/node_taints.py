@@ -16,7 +16,8 @@ from wavetank.invariants.kube.oracle.node_taints import (
     condition_taints,
 )
 from wavetank.invariants.kube.oracle.public_facts import has_process
-from wavetank.invariants.kube.oracle.state import ApiEvents, runs_controllers, updated_objects
+from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
+from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.node import Node
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -29,7 +30,13 @@ OWNED_TAINTS = {
     NODE_LIFECYCLE_CONTROLLER: CONDITION_TAINT_KEYS,
     CORDON_TAINT_CONTROLLER: frozenset({UNSCHEDULABLE_TAINT}),
 }
-"""The keys of the taints that each controller adds and removes."""
+"""The keys of the taints that each controller adds and removes. Upstream, both are one."""
+
+
+@depends_on("names", "config")
+def _taints_cordoned_nodes(plane: ControlPlane) -> bool:
+    is_real = NODE_LIFECYCLE_CONTROLLER in plane.config.real_components
+    return is_real or has_process(plane, CORDON_TAINT_CONTROLLER)
 
 
 @transition(
@@ -49,6 +56,8 @@ def node_controllers_change_only_own_taints(
         owned = next((keys for by, keys in OWNED_TAINTS.items() if event.by.startswith(by)), None)
         if owned is None or not isinstance(new, Node):
             continue
+        if NODE_LIFECYCLE_CONTROLLER in before.config.real_components:
+            owned |= OWNED_TAINTS[CORDON_TAINT_CONTROLLER]
         changed = set(old.spec.taints) ^ set(new.spec.taints)
         for key in sorted({each.key for each in changed} - owned):
             yield f"{event.sentence()}: this changes the taint {key}, which is not the controller's"
@@ -68,7 +77,7 @@ def node_controllers_change_only_own_taints(
     "kube",
     source="Kubernetes documentation: Taints and Tolerations, Taint Nodes by Condition",
     within=rounds_to_converge,
-    needs=runs_controllers(CORDON_TAINT_CONTROLLER),
+    needs=_taints_cordoned_nodes,
 )
 def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
     """Eventually a node has the unschedulable taint exactly if it is cordoned."""

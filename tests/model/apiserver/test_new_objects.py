@@ -157,3 +157,17 @@ def test_a_pod_that_a_kubelet_has_is_told_with_all_its_conditions(client: Client
         "PodScheduled": "True",
     }
     assert now["status"]["podIPs"] == [{"ip": "10.0.1.2"}]
+
+
+def test_derived_pod_conditions_that_a_client_writes_back_are_not_a_change(client: Client) -> None:
+    client.ask("POST", PODS, pod())
+    running = {"name": "c", "ready": True, "state": {"running": {}}, "image": "web:1"}
+    status = {"startTime": "2026-01-01T00:00:00Z", "containerStatuses": [running]}
+    _, read = client.ask("PATCH", f"{PODS}/web/status", {"status": status}, MERGE)
+    _, written = client.ask("PUT", f"{PODS}/web/status", read)
+    assert written["metadata"]["resourceVersion"] == read["metadata"]["resourceVersion"]
+    read["status"]["conditions"].append({"type": "DisruptionTarget", "status": "True"})
+    _, written = client.ask("PUT", f"{PODS}/web/status", read)
+    assert [each["type"] for each in written["status"]["conditions"]] == [
+        each["type"] for each in read["status"]["conditions"]
+    ]
