@@ -9,7 +9,7 @@ import sys
 from collections import Counter
 from math import inf
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from attrs import asdict, evolve
 
@@ -41,6 +41,7 @@ from wavetank.cli.options import (
     warn_of_unused_extensions,
 )
 from wavetank.cli.options import MAX_JOBS as MAX_JOBS
+from wavetank.cli.real_hunt import add_real_options, hunt_real
 from wavetank.cli.terminal import (
     is_quiet,
     is_verbose,
@@ -83,6 +84,9 @@ from wavetank.variants.renamed import released_variant
 from wavetank.variants.restrictions import parse_names
 from wavetank.worlds import DEFAULT_WORLD, layer_named, world_named, world_names
 
+if TYPE_CHECKING:
+    from wavetank.hunts.parallel import TaskPool
+
 EPILOG = """\
 examples:
   wavetank hunt --model raft members=5 --timeout 60s --seed 7
@@ -91,11 +95,12 @@ examples:
   wavetank hunt --model kube --invariant replicaset_converges_to_desired_replicas --steps 100000
   wavetank hunt --model raft --with my_invariants.py
   wavetank hunt --model full --timeout 10m --jobs 8
+  wavetank hunt --real kubernetes-1.34.3     Hunt bugs in the real binaries
   wavetank hunt --operator my_operator.py k8s/
   wavetank hunt --operator k8s/ -- ./manager --kubeconfig {kubeconfig}
 
-The same seed produces the same runs, except those of a COMMAND. --timeout only decides where they
-stop; it also limits shrinking, which gets at least a few seconds.
+The same seed produces the same runs, except those of real programs. --timeout only decides where
+they stop; it also limits shrinking, which gets at least a few seconds.
 
 exit codes: 0 no violation, 1 counterexample, 2 bad input, 3 undecided (a liveness bound was
 exceeded without a cycle, the injected bug was not found, some manifests were not simulated, nothing
@@ -179,6 +184,7 @@ def add_to(commands: Any) -> None:
     add_restriction_options(parser)
     add_alias(parser, "--without", action="append", default=[])
     _add_search_options(parser.add_argument_group("search"))
+    add_real_options(parser)
     add_process_options(parser)
     add_namespace_option(parser)
     parser.set_defaults(run=run)
@@ -239,6 +245,11 @@ def _add_search_options(group: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
+    if options.real:
+        _check_combinations(options)
+        return hunt_real(options, _request_arguments(options), lambda: _workers_for(options))
+    if options.components is not None:
+        raise BadInput("--components needs --real")
     if options.plain and (options.tour or options.operator is not None):  # 0.1.0 accepted this
         warn(f"--plain has no effect with {'--tour' if options.tour else '--operator'}")
         options.plain = False
@@ -293,16 +304,10 @@ def run(options: argparse.Namespace) -> int:
         if is_default and not _is_worth_workers(order):
             result = order.carry_out(findings, on_progress)
         else:
-            from wavetank.hunts.dask_pool import DaskPool
-            from wavetank.hunts.parallel import ParallelHunt, TaskPool, run_parallel_hunt
-            from wavetank.hunts.process_pool import ProcessPool, usable_cores
+            from wavetank.hunts.parallel import ParallelHunt, run_parallel_hunt
 
             job = ParallelHunt(order, arguments, tuple(options.extensions), findings)
-            workers: TaskPool | None = None
-            if options.dask:
-                workers = DaskPool(options.dask)
-            elif (jobs := options.jobs or (usable_cores() if _is_own_process() else 1)) > 1:
-                workers = ProcessPool(jobs)
+            workers = _workers_for(options)[0]
             result = run_parallel_hunt(workers, job, on_progress, starts_here=is_default)
     early_saves.give_way_to(result.traces)
     reached = result.conditions
@@ -315,6 +320,17 @@ def run(options: argparse.Namespace) -> int:
         summary = (*_format_no_findings(result), format_hunt_summary(result, ()))
         write_html_report(html, "hunt", summary, result.traces)
     return code
+
+
+def _workers_for(options: argparse.Namespace) -> tuple[TaskPool | None, int]:
+    """Return the pool that the options ask for, or None, and how many tasks it runs at once."""
+    from wavetank.hunts.dask_pool import DaskPool
+    from wavetank.hunts.process_pool import ProcessPool, usable_cores
+
+    if options.dask:
+        return (cluster := DaskPool(options.dask)), max(cluster.threads, 1)
+    jobs = options.jobs or (usable_cores() if _is_own_process() else 1)
+    return ProcessPool(jobs) if jobs > 1 else None, jobs
 
 
 def _save_corpus(folder: Path, learned: Any) -> None:

@@ -54,7 +54,8 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
             "--runs",
             type=positive_int,
             metavar="N",
-            help=f"Stop after N runs (default: after {DEFAULT_PROCESS_BUDGET})",
+            help="With a COMMAND or --real, stop after N runs "
+            f"(default for a COMMAND: after {DEFAULT_PROCESS_BUDGET})",
         )
         add(
             "--controllers",

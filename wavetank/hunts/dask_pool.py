@@ -20,7 +20,7 @@ from typing import Any
 from attrs import astuple
 
 from wavetank.hunts import process_pool
-from wavetank.hunts.parallel import SHUTDOWN_GRACE_SECONDS, HuntTask, TaskFinding, TaskResult
+from wavetank.hunts.parallel import SHUTDOWN_GRACE_SECONDS, Result, Task, TaskFinding
 from wavetank.support.errors import BadInput, truncate_name
 from wavetank.version import __version__
 
@@ -28,7 +28,7 @@ CONNECT_TIMEOUT_SECONDS = 10
 """Timeout for connecting to the Dask scheduler, in seconds."""
 
 
-def _run_task_on_worker(task: HuntTask, folder: str, version: str, topic: str) -> TaskResult | None:
+def _run_task_on_worker(task: Task, folder: str, version: str, topic: str) -> Result | None:
     """Run a task in a new process, so that the user's files do not leak into the next hunt.
 
     Intermediate findings go to the scheduler's event log under ``topic``. Returns None if the
@@ -52,7 +52,7 @@ def _run_task_on_worker(task: HuntTask, folder: str, version: str, topic: str) -
         parent_pipe.send(task)
         while isinstance(message := process_pool.receive_message(parent_pipe), TaskFinding):
             import_module("distributed").get_worker().log_event(topic, astuple(message))
-    if message is None or message.result.interrupted:
+    if message is None or message.is_interrupted:
         raise RuntimeError(f"the worker process of task {task.number} died")
     return message
 
@@ -77,7 +77,12 @@ class DaskPool:
         self._told: set[TaskFinding] = set()
         self._until: float | None = None
 
-    def give(self, task: HuntTask) -> None:
+    @property
+    def threads(self) -> int:
+        """The number of tasks that the cluster runs at once."""
+        return sum(self._client.nthreads().values())
+
+    def give(self, task: Task) -> None:
         """Submit a task. Tasks with lower numbers have priority."""
         arguments = (task, str(Path.cwd()), __version__, self._topic)
         future = self._client.submit(
@@ -90,7 +95,7 @@ class DaskPool:
         self._futures.append(future)
         self._until = task.until
 
-    def wait(self, seconds: float) -> TaskResult | TaskFinding | None:
+    def wait(self, seconds: float) -> Result | TaskFinding | None:
         """Return the next result or finding, or None if none arrives within ``seconds``."""
         if found := next(self._found(), None):
             return found
@@ -98,7 +103,7 @@ class DaskPool:
             self._dask.wait(self._futures, timeout=seconds, return_when="FIRST_COMPLETED")
         for future in self._futures:
             if future.done():
-                part: TaskResult | None = future.result()
+                part: Result | None = future.result()
                 self._futures.remove(future)
                 return part
         return None
@@ -109,7 +114,7 @@ class DaskPool:
                 self._told.add(found)
                 yield found
 
-    def stop(self) -> Iterator[TaskResult | TaskFinding]:
+    def stop(self) -> Iterator[Result | TaskFinding]:
         """Yield the results and findings so far. Tasks cannot be interrupted, but have a
         deadline.
         """

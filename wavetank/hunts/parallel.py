@@ -76,6 +76,10 @@ class HuntTask:
     ways: Corpus = field(factory=dict)
     until: float | None = None
 
+    def run(self, on_progress: Callable[[HuntProgress], None]) -> TaskResult:
+        """Run the task in the current process."""
+        return run_task(self, on_progress)
+
 
 @frozen
 class TaskResult:
@@ -84,6 +88,11 @@ class TaskResult:
     number: int
     result: HuntResult
     traces: tuple[str, ...]
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Whether the task was stopped before its end."""
+        return self.result.interrupted
 
 
 @frozen
@@ -98,16 +107,39 @@ class TaskFinding:
     is_raw: bool = False
 
 
+class Result(Protocol):
+    """What a pool needs to know about a task's result."""
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Whether the task was stopped before its end."""
+
+
+class Task(Protocol):
+    """What a pool needs to know about a task: a :class:`HuntTask`, or one of real binaries."""
+
+    @property
+    def number(self) -> int:
+        """Its position among all tasks."""
+
+    @property
+    def until(self) -> float | None:
+        """The hunt's deadline, in seconds since the epoch."""
+
+    def run(self, on_progress: Callable[[HuntProgress], None]) -> Result:
+        """Run the task in the current process."""
+
+
 class TaskPool(Protocol):
     """An executor of tasks: local processes, or the workers of a cluster."""
 
-    def give(self, task: HuntTask) -> None:
+    def give(self, task: Task) -> None:
         """Submit a task."""
 
-    def wait(self, seconds: float) -> TaskResult | TaskFinding | None:
-        """Return the next result or finding, or None if none arrives within ``seconds``."""
+    def wait(self, seconds: float) -> Any:
+        """Return the next result or :class:`TaskFinding`, or None after ``seconds``."""
 
-    def stop(self) -> Iterator[TaskResult | TaskFinding]:
+    def stop(self) -> Iterator[Any]:
         """Stop all workers, and yield their results and findings so far."""
 
     def close(self) -> None:
@@ -115,7 +147,7 @@ class TaskPool(Protocol):
 
 
 @cache
-def _load_extensions_once(extensions: tuple[str, ...]) -> None:
+def load_extensions_once(extensions: tuple[str, ...]) -> None:
     """Load the user's extensions, once per process."""
     load_extensions(extensions)
 
@@ -124,7 +156,7 @@ def run_task(
     task: HuntTask, on_progress: Callable[[HuntProgress], None] = lambda now: None
 ) -> TaskResult:
     """Run one task in the current process."""
-    _load_extensions_once(task.extensions)
+    load_extensions_once(task.extensions)
     return _run_request(HuntRequest.of(**task.words), task, on_progress)
 
 

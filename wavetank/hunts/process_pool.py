@@ -23,10 +23,9 @@ from typing import Any
 from wavetank.hunts.hunt import HuntProgress
 from wavetank.hunts.parallel import (
     SHUTDOWN_GRACE_SECONDS,
-    HuntTask,
+    Result,
+    Task,
     TaskFinding,
-    TaskResult,
-    run_task,
 )
 from wavetank.support.errors import BadInput
 from wavetank.support.interrupts import block_sigint
@@ -43,17 +42,17 @@ def usable_cores() -> int:
     return os.cpu_count() or 1
 
 
-def _report_progress(pipe: Any, task: HuntTask, now: HuntProgress) -> None:
+def _report_progress(pipe: Any, task: Task, now: HuntProgress) -> None:
     if now.found is not None:
         pipe.send(TaskFinding(task.number, dump_trace(now.found), now.is_raw))
     if pipe.poll():  # a busy worker is sent nothing, so the other end has closed
         raise EOFError
 
 
-def receive_message(pipe: Any) -> TaskResult | TaskFinding | None:
+def receive_message(pipe: Any) -> Result | TaskFinding | None:
     """Return a worker's next message, or None if it has died. Re-raises its ``BadInput``."""
     try:
-        message: TaskResult | TaskFinding | str = pipe.recv()
+        message: Result | TaskFinding | str = pipe.recv()
     except (EOFError, OSError):
         return None
     if isinstance(message, str):
@@ -69,13 +68,13 @@ def _worker_main(pipe: Any) -> None:
             signal.signal(signal.SIGTERM, signal.default_int_handler)
             try:
                 task = pipe.recv()
-                part = run_task(task, partial(_report_progress, pipe, task))
+                part = task.run(partial(_report_progress, pipe, task))
             except BadInput as error:
                 pipe.send(str(error))
                 return
             signal.signal(signal.SIGTERM, signal.SIG_IGN)
             pipe.send(part)
-            if part.result.interrupted:
+            if part.is_interrupted:
                 return
 
 
@@ -85,15 +84,15 @@ class ProcessPool:
     def __init__(self, jobs: int) -> None:
         self._jobs = jobs
         self._processes: dict[Any, BaseProcess] = {}
-        self._busy: dict[Any, HuntTask] = {}
-        self._tasks: deque[HuntTask] = deque()
+        self._busy: dict[Any, Task] = {}
+        self._tasks: deque[Task] = deque()
         self._deaths: Counter[int] = Counter()
 
-    def give(self, task: HuntTask) -> None:
+    def give(self, task: Task) -> None:
         """Queue a task."""
         self._tasks.append(task)
 
-    def wait(self, seconds: float) -> TaskResult | TaskFinding | None:
+    def wait(self, seconds: float) -> Result | TaskFinding | None:
         """Return the next result or finding, or None if none arrives within ``seconds``."""
         while self._tasks and len(self._busy) < self._jobs:
             pipe = next((p for p in self._processes if p not in self._busy), None) or self._start()
@@ -104,7 +103,7 @@ class ProcessPool:
             if isinstance(part := receive_message(pipe), TaskFinding):
                 return part
             task = self._busy.pop(pipe)
-            if part is not None and not part.result.interrupted:
+            if part is not None and not part.is_interrupted:
                 return part
             self._processes.pop(pipe).join()
             self._deaths[task.number] += 1
@@ -115,7 +114,7 @@ class ProcessPool:
             self._tasks.appendleft(task)
         return None
 
-    def stop(self) -> Iterator[TaskResult | TaskFinding]:
+    def stop(self) -> Iterator[Result | TaskFinding]:
         """Stop all workers, and yield their results and findings so far."""
         for process in self._processes.values():
             process.terminate()
@@ -125,7 +124,7 @@ class ProcessPool:
                 message := receive_message(pipe)
             ):
                 yield message
-                if isinstance(message, TaskResult):
+                if not isinstance(message, TaskFinding):
                     break
 
     def close(self) -> None:

@@ -46,6 +46,11 @@ def find_release(folder: str | os.PathLike[str]) -> Release:
         raise BadInput(f"cannot read {folder}: {getattr(error, 'strerror', error)}") from None
 
 
+def holds_release(folder: str) -> bool:
+    """Return whether a folder, or its ``bin``, has a kube-controller-manager."""
+    return any(Path(folder, each, CONTROLLER_MANAGER).is_file() for each in ("", "bin"))
+
+
 def _release_in(named: Path) -> Release:
     if not named.is_dir():
         problem = "is not a folder" if named.exists() else "does not exist"

@@ -8,6 +8,7 @@ replay on the model alone.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from time import monotonic
@@ -16,6 +17,7 @@ from typing import Any, Self
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.config import KubeConfig
@@ -108,6 +110,10 @@ class RealRun(Run[ControlPlane]):
         """Whether simulated time has passed that programs on the real clock did not see."""
         ahead = self.world.clock - monotonic() - self._began
         return bool(self.why_real_time) and ahead > MAX_REAL_WAIT
+
+    def requests_by_component(self) -> Counter[str]:
+        """Return the number of requests that each component has sent."""
+        return Counter(component_of(e.process) for e in self.actions if isinstance(e, IssueRequest))
 
     # Steps.
 

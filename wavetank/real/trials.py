@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from functools import cache
 from random import Random
 
 from attrs import evolve, frozen
@@ -14,6 +15,7 @@ from wavetank.generation.clusters import Cluster, build_cluster, mutate_cluster,
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import due_in
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.world import Model
 from wavetank.real.cluster import completed_config, replaceable_components
 from wavetank.real.player import RealPlayer
@@ -25,6 +27,7 @@ from wavetank.scenarios.phrases import PhraseWriter
 from wavetank.scenarios.player import Player
 from wavetank.scenarios.search import OPENINGS
 from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.traces.codec import from_json_data, to_json_data
 
 COMPONENT_OF_SUBJECT = {
     "deployment|two_deployments|stalled_rollout": "deployment-controller",
@@ -52,12 +55,22 @@ COMPONENT_OF_SUBJECT = {
 
 @frozen
 class Trial:
-    """A ``scenario``, the ``components`` that are real in it, and the settings of a ``RealRun``."""
+    """A ``scenario``, the ``components`` that are real in it, and the settings of a ``RealRun``.
+
+    ``config`` is a user's cluster, which replaces the scenario's recipe, or None.
+    """
 
     scenario: Scenario
     components: tuple[str, ...]
     phase: float = PHASE
     in_bursts: bool = False
+    config: KubeConfig | None = None
+
+    def cluster(self) -> Cluster:
+        """Return the cluster, as the model alone would run it."""
+        return (
+            build_cluster(self.scenario.recipe) if self.config is None else Cluster(self.config, {})
+        )
 
     @property
     def subject(self) -> str:
@@ -67,13 +80,18 @@ class Trial:
     def to_json(self) -> str:
         """Return the trial as one line of JSON."""
         settings = {"real": self.components, "phase": self.phase, "bursts": self.in_bursts}
-        return json.dumps(json.loads(self.scenario.to_json()) | settings)
+        own = {} if self.config is None else {"config": to_json_data(self.config, terse=True)}
+        return json.dumps(json.loads(self.scenario.to_json()) | settings | own)
 
     @classmethod
     def from_json(cls, line: str) -> Trial:
         """Parse what :meth:`to_json` returns."""
         data = json.loads(line)
-        return cls(Scenario.from_json(line), tuple(data["real"]), data["phase"], data["bursts"])
+        config = "config" in data and from_json_data(
+            KubeConfig, data["config"], "trial", "$.config"
+        )
+        settings = tuple(data["real"]), data["phase"], data["bursts"], config or None
+        return cls(Scenario.from_json(line), *settings)
 
 
 def subject_of(scenario: Scenario) -> str:
@@ -82,19 +100,21 @@ def subject_of(scenario: Scenario) -> str:
     return str(recipe.get("subject") or recipe.get("variant") or recipe.get("template") or "")
 
 
-def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
-    """Return the trial of a scenario, or None if it is about nothing that can be real.
+def _components_about(scenario: Scenario) -> list[str]:
+    """Return the component of a scenario's subject, and any whose requests its script disturbs."""
+    subject = subject_of(scenario)
+    about = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
+    sites = [each.split()[1].partition(":")[0] for each in scenario.script if each[:3] == "at "]
+    return [*about, *sites]
 
-    The component of its subject is real, and so is any whose requests the script disturbs.
-    """
+
+def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
+    """Return the trial of a scenario, or None if it is about nothing that can be real."""
     try:
         present = replaceable_components(model, build_cluster(scenario.recipe).config)
     except ValueError:  # the API server rejects one of the objects
         return None
-    subject = subject_of(scenario)
-    about = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
-    sites = [each.split()[1].partition(":")[0] for each in scenario.script if each[:3] == "at "]
-    names = [name for name in (*about, *sites) if name in present]
+    names = [name for name in _components_about(scenario) if name in present]
     if not names and "subject" not in scenario.recipe:
         names = [name for name in present if name.endswith("-controller")][:1] or [*present[:1]]
     return Trial(scenario, tuple(dict.fromkeys(names))) if names else None
@@ -135,19 +155,43 @@ def new_trial(
     )
 
 
-def seeds_by_subject() -> Iterator[Scenario]:
-    """Yield the seed corpus so that the subjects take turns, each with its best seeds first."""
+def new_trial_in(
+    model: Model[ControlPlane], random: Random, config: KubeConfig, components: Sequence[str]
+) -> Trial:
+    """Return a new trial in a user's cluster."""
+    author = _model_player(model, Cluster(config, {}))
+    author.play("settle")
+    writer = PhraseWriter(author, random, Counter())
+    for _ in range(random.randint(1, 4)):
+        writer.play_phrase()
+    scenario = Scenario({}, author.script)
+    return Trial(scenario, tuple(components), in_bursts=random.random() < 0.4, config=config)
+
+
+@cache
+def seeds_by_subject(*components: str) -> tuple[Scenario, ...]:
+    """Return the seed corpus so that the subjects take turns, each with its best seeds first.
+
+    With ``components``, return only the seeds that are about one of them.
+    """
     ranks: Counter[str] = Counter()
-    ranked = []
-    for seed in shipped_seeds():
+
+    def rank(seed: Scenario) -> int:
         ranks[subject_of(seed)] += 1
-        ranked.append((ranks[subject_of(seed)], seed))
-    yield from (seed for _, seed in sorted(ranked, key=lambda each: each[0]))
+        return ranks[subject_of(seed)]
+
+    chosen = (
+        e for e in shipped_seeds() if not components or {*components} & {*_components_about(e)}
+    )
+    return tuple(sorted(chosen, key=rank))
 
 
-def play(trial: Trial, checker: Checker[ControlPlane], release: Release) -> RealRun:
-    """Play a trial to the end of its recovery. Raises ``CannotJudge`` if it has no verdict."""
-    cluster = build_cluster(trial.scenario.recipe)
+def play(trial: Trial, checker: Checker[ControlPlane], release: Release, until: int = 0) -> RealRun:
+    """Play a trial to the end of its recovery. Raises ``CannotJudge`` if it has no verdict.
+
+    The run goes on at least ``until`` that time.
+    """
+    cluster = trial.cluster()
     script = _without_model_timers(checker.layer, cluster, trial.scenario.script)
     config = completed_config(cluster.config, trial.components)
     with RealRun(checker, config, release, phase=trial.phase, in_bursts=trial.in_bursts) as run:
@@ -156,6 +200,8 @@ def play(trial: Trial, checker: Checker[ControlPlane], release: Release) -> Real
             player.play(command)
         if not run.findings:
             recover(run)
+        while not run.findings and (left := until - run.world.clock) > 0:
+            player.play(f"jump {min(left, 10)}")
     require_decided(run)
     return run
 

@@ -63,7 +63,8 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
 
 def is_folded(trace: Trace) -> bool:
     """Return whether a trace comes from a user's machine or invariant, and has a cluster."""
-    is_users = trace.machine is not None or bool(trace.objects_read)
+    is_real = bool(getattr(trace.config, "real_components", ()))
+    is_users = trace.machine is not None or bool(trace.objects_read) or is_real
     return is_users and scene_of(trace.layer).cluster is not None
 
 

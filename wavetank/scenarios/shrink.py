@@ -36,7 +36,7 @@ def shrink_scenario(
     search = ScenarioSearch(Checker.of(failed.run.layer, (invariant,)), Random(0), adapt=adapt)
     tried: set[str] = set()
     while True:
-        for candidate, change in _simpler(best.scenario):
+        for candidate, change in simpler_scenarios(best.scenario):
             if enough():
                 return best.run
             if change not in tried:
@@ -54,7 +54,7 @@ def _failure(run: Run[ControlPlane]) -> tuple[str, str] | None:
     return (run.findings[0].invariant.name, verdict) if run.findings else None
 
 
-def _simpler(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
+def simpler_scenarios(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
     """Yield each scenario with one command or choice less, and a name for that change."""
     script = scenario.script
     for at in reversed(range(len(script))):

@@ -1,0 +1,225 @@
+"""``wavetank hunt --real``: plays scenarios against real controllers and the real scheduler."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from wavetank.cli.counterexamples import print_counterexample
+from wavetank.cli.options import reject_options, trace_folder_of, warn
+from wavetank.cli.terminal import logged_status, print_line, print_result
+from wavetank.hunts.request import HuntRequest
+from wavetank.invariants.plurals import format_count
+from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.traces.saving import ProvisionalTraces, save_traces
+from wavetank.variants.restrictions import parse_names
+
+if TYPE_CHECKING:
+    from wavetank.hunts.parallel import TaskPool
+    from wavetank.real.findings import RealFinding
+    from wavetank.real.hunt import RealHunt, Tally
+
+_UNSUPPORTED = (
+    *("defect", "variant", "plain", "samples", "driver", "corpus", "html", "refine", "no_hints"),
+    *("coverage", "operator", "script", "tour", "steps", "budget", "patience", "controllers"),
+)
+_ONLY_FOR_MANIFESTS = ("faults", "start_converged", "user_operations", "max_user_operations")
+
+
+def add_real_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of a hunt of real binaries."""
+    add = parser.add_argument_group("real Kubernetes").add_argument
+    add(
+        "--real",
+        action="append",
+        metavar="DIR",
+        help="Hunt bugs in the kube-controller-manager and kube-scheduler in this folder; given "
+        "twice, also report where the two releases end differently (default limit: the seed "
+        "corpus, and a new scenario for every four seeds)",
+    )
+    add(
+        "--components",
+        metavar="NAME,...",
+        help="With --real, test only these components, such as job-controller or scheduler",
+    )
+
+
+def hunt_real(
+    options: argparse.Namespace,
+    words: dict[str, Any],
+    workers: Callable[[], tuple[TaskPool | None, int]],
+) -> int:
+    """Run the hunt that ``words`` describe, print each finding as it comes, and save its trace."""
+    from wavetank.real.hunt import run_real_hunt
+
+    folder, began = trace_folder_of(options), time.monotonic()
+    hunt, request = _hunt_of(options, words)
+    paths: dict[Any, Path | None] = {}
+    early_saves = ProvisionalTraces(folder)
+    with logged_status(f"Kubernetes {_versions(hunt)}: starting") as show:
+
+        def on_tally(tally: Tally) -> None:
+            if tally.why_real_time and "warned" not in paths:
+                paths["warned"] = None
+                warn(f"the programs run in real time: {tally.why_real_time}")
+            for cause, finding in tally.findings.items():
+                if cause not in paths:
+                    (paths[cause],) = save_traces((finding.trace,), folder).paths
+                    if options.format != "json":
+                        print_counterexample(finding.trace, paths[cause], _notes(finding))
+            found = format_count(len(tally.findings), "finding")
+            show(f"Kubernetes {_versions(hunt)}: {format_count(tally.judged, 'run')}, {found}")
+
+        tally = run_real_hunt(hunt, *workers(), on_tally, early_saves.save)
+    if not tally.is_interrupted:
+        early_saves.give_way_to([each.trace for each in tally.findings.values()])
+    invariants = len(hunt.checker(request).invariants)
+    if options.format == "json":
+        print(json.dumps(_to_json(hunt, tally, paths, invariants), indent=2))
+    else:
+        for line in _summary(hunt, tally, invariants):
+            print_line(line)
+        runs, seconds = format_count(tally.judged, "run"), time.monotonic() - began
+        found = format_count(len(tally.findings), "finding")
+        print_result(
+            f"Kubernetes {_versions(hunt)}: {found} in {runs}, {seconds:.0f} s, seed {options.seed}"
+        )
+    if tally.findings or tally.is_interrupted:
+        return 1 if tally.findings else 130
+    return 3 if tally.undecided or tally.alarms or request.left_out or not tally.judged else 0
+
+
+def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHunt, HuntRequest]:
+    from wavetank.real.cluster import replaceable_components
+    from wavetank.real.hunt import RealHunt
+    from wavetank.real.programs import PROGRAMS
+    from wavetank.real.releases import find_release, holds_release
+    from wavetank.real.trials import seeds_by_subject
+
+    reject_options(options, "--real", _UNSUPPORTED)
+    folders = [*options.real, *filter(holds_release, words["manifests"])]
+    words = words | {"manifests": tuple(each for each in words["manifests"] if each not in folders)}
+    if len(folders) > 2:
+        raise BadInput("--real: expected one folder, or two to compare")
+    if words["world"] not in (None, "kube") or "-" in words["manifests"]:
+        raise BadInput("--real needs the kube model, and manifests in files")
+    if not words["manifests"]:
+        reject_options(options, "--real without manifests", _ONLY_FOR_MANIFESTS)
+        if words["settings"]:
+            raise BadInput(f"--real: the setting {words['settings'][0]} needs manifests")
+    releases = tuple(map(find_release, folders))
+    request = HuntRequest.of(**(words := words | {"world": "kube"}))
+    has_manifests = bool(request.manifests)
+    known = replaceable_components(request.layer, request.config) if has_manifests else [*PROGRAMS]
+    components = tuple(parse_names(options.components or ""))
+    for name in (each for each in components if each not in known):
+        raise BadInput(
+            f"--components: no real program can stand in for {truncate_name(name)!r}"
+            f"{did_you_mean(name, known)}; choose from: {', '.join(known)}"
+        )
+    if not has_manifests and not seeds_by_subject(*components):
+        raise BadInput(
+            f"--components: no seed is about {components[0]}; give manifests that use it"
+        )
+    for remark in request.left_out:
+        warn(remark)
+    limits = options.timeout, options.runs, options.findings
+    hunt = RealHunt(releases, words, tuple(options.extensions), components, *limits)
+    if request.invariant and all("real_comp" in e.module for e in hunt.checker(request).invariants):
+        raise BadInput(
+            f"--invariant {request.invariant} cannot judge a real program; name a guarantee "
+            "about a controller or the scheduler (`wavetank invariants` lists them)"
+        )
+    return hunt, request
+
+
+def _versions(hunt: RealHunt) -> str:
+    return " and ".join(each.version for each in hunt.releases)
+
+
+def _notes(finding: RealFinding) -> Iterator[str]:
+    from wavetank.defects.bank import defect_named
+    from wavetank.real.findings import REPEATS
+
+    cause = finding.cause
+    counts = ((cause.release, finding.repeats), *finding.elsewhere)
+    yield "Repeats: " + "; ".join(f"{n} of {REPEATS} runs on {version}" for version, n in counts)
+    if cause.bug:
+        yield f"Known bug {cause.bug}: {defect_named(cause.bug).title}"
+    yield f"Scenario: {'; '.join(finding.trial.scenario.script) or 'no disturbance'}"
+
+
+def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
+    from wavetank.real.trials import seeds_by_subject
+
+    if not tally.judged:
+        yield "Nothing was checked: in no run did a real component send a request."
+    elif not tally.alarms:
+        yield f"{format_count(invariants, 'invariant')} held in every run that was judged."
+    for cause, finding in tally.findings.items():
+        bug = f", known bug {cause.bug}" if cause.bug else ""
+        where = f"{', '.join(finding.trial.components)} {cause.release}"
+        yield f"{cause.invariant} ({where}{bug}): in {format_count(tally.alarms[cause], 'run')}"
+    for cause, times in tally.unrepeated.items():
+        runs = format_count(times, "run")
+        yield f"Undecided: {cause.invariant} was violated in {runs}, but that did not repeat."
+    for reason, times in tally.undecided.items():
+        yield f"Undecided in {format_count(times, 'run')}: {reason}"
+    new = format_count(tally.new, "new scenario")
+    if hunt.words["manifests"]:
+        yield f"Covered: {new}."
+    else:
+        seeds = len(seeds_by_subject(*hunt.components))
+        yield f"Covered: {tally.seeds:,} of {seeds:,} seeds, and {new}."
+    for name, runs_of in sorted(tally.runs.items()):
+        requests = format_count(tally.requests[name], "request")
+        yield f"  {name}: {format_count(runs_of, 'run')}, {requests}"
+    if tally.passed_over:
+        yield f"Not played: {format_count(tally.passed_over, 'seed')} about nothing that can be real."
+    if tally.silent:
+        yield f"Not counted: {format_count(tally.silent, 'run')} without a real request."
+
+
+def _to_json(
+    hunt: RealHunt, tally: Tally, paths: dict[Any, Path | None], invariants: int
+) -> dict[str, Any]:
+    from wavetank.real.findings import REPEATS
+
+    return {
+        "releases": [each.version for each in hunt.releases],
+        "seed": hunt.words["seed"],
+        "invariants": invariants,
+        "runs": tally.judged,
+        "seeds": tally.seeds,
+        "new_scenarios": tally.new,
+        "runs_without_requests": tally.silent,
+        "components": {
+            name: {"runs": runs, "requests": tally.requests[name]}
+            for name, runs in sorted(tally.runs.items())
+        },
+        "real_time": tally.why_real_time or None,
+        "interrupted": tally.is_interrupted,
+        "undecided": dict(tally.undecided),
+        "not_repeated": [
+            {"invariant": c.invariant, "runs": n} for c, n in tally.unrepeated.items()
+        ],
+        "counterexamples": [
+            {
+                "invariant": cause.invariant,
+                "release": cause.release,
+                "known_bug": cause.bug or None,
+                "components": list(finding.trial.components),
+                "evidence": list(finding.trace.evidence),
+                "scenario": list(finding.trial.scenario.script),
+                "runs": tally.alarms[cause],
+                "repeats": dict(((cause.release, finding.repeats), *finding.elsewhere)),
+                "tries": REPEATS,
+                "saved": paths[cause] and str(paths[cause]),
+            }
+            for cause, finding in tally.findings.items()
+        ],
+    }
