@@ -179,7 +179,7 @@ def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
         requests = format_count(tally.requests[name], "request")
         yield f"  {name}: {format_count(runs_of, 'run')}, {requests}"
     if tally.passed_over:
-        yield f"Not played: {format_count(tally.passed_over, 'seed')} about nothing that can be real."
+        yield f"Not played: {format_count(tally.passed_over, 'seed')} without a real component."
     if tally.silent:
         yield f"Not counted: {format_count(tally.silent, 'run')} without a real request."
 

@@ -36,6 +36,9 @@ def format_configuration(trace: Trace) -> list[str]:
         parts += _changed_settings(config)
     if trace.defect is not None:
         parts.append(describe_defect(trace.defect))
+    if cluster is not None and cluster.real_components:
+        release = trace.made_by.get("kubernetes", "")
+        parts.append(f"real {' and '.join(cluster.real_components)} {release}".rstrip())
     faults = ", ".join(f"{name}={count}" for name, count in fault_limits(config).items())
     limits = [f"faults {faults or 'none'}"]
     if cluster is not None and cluster.user_operations is not None:

@@ -6,6 +6,9 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 
 from wavetank.invariants.plurals import format_count
+from wavetank.model.cluster.real_components import IssueRequest
+from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.cluster.work import CatchUp, Receive, Send
 from wavetank.report.focus import Focus
 from wavetank.report.terminal import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event
@@ -64,12 +67,25 @@ def format_folded_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
 
 def _details(focus: Focus, number: int) -> list[str] | None:
     """Return the lines under a step, or None if it is routine."""
+    if not focus.timeline.steps[number].violated and _is_routine_with_real_components(
+        focus, number
+    ):
+        return None
     summary = [] if focus.is_users_check else focus.summary(number)
     if not focus.is_key(number, summary):
         return None
     if focus.is_users_check:
         return focus.object_changes(number)
     return [describe_event(focus.timeline, each.event) for each in summary]
+
+
+def _is_routine_with_real_components(focus: Focus, number: int) -> bool:
+    """Return whether a run has real components, and the step only passes on what they read or ask."""
+    cluster, step = focus.timeline.scene.cluster, focus.timeline.steps[number]
+    assert cluster is not None
+    before, after = cluster(focus.timeline.steps[number - 1].world), cluster(step.world)
+    is_passed_on = isinstance(step.action, IssueRequest | Receive | ServerReceives | Send | CatchUp)
+    return bool(after.config.real_components) and is_passed_on and after.store is before.store
 
 
 def _listed(lines: Sequence[str], prefix: str) -> Iterator[tuple[str, bool]]:
