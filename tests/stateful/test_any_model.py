@@ -108,3 +108,15 @@ def test_a_machine_that_fails_carries_a_run_that_our_shrinker_has_reduced() -> N
             failing.TestCase("runTest").runTest()
         run = caught.value.trace
         assert len(shrink(run).run.actions) == len(run.actions) <= 12
+
+
+def test_a_subclass_keeps_its_teardown_and_the_recovery_phase() -> None:
+    layer, runs, ends = layer_named("raft"), [], []
+
+    class Mine(machine_for(layer, layer.config(), invariants_for(layer), on_run=runs.append)):
+        def teardown(self):
+            super().teardown()
+            ends.append(self.state)
+
+    run_machine(Mine, settings(ordinary(2, 2), max_examples=2))
+    assert ends == [run.calm.world for run in runs] != []
