@@ -12,7 +12,8 @@ from wavetank.model.frozen_map import FrozenMap
 
 FULL_STATUS = "full-workload-status"
 """A flag of the model only. With 1, Deployments and ReplicaSets also get the conditions and
-annotations that only clients read, as they always do in the ``served`` model.
+annotations that only clients read, as they always do in the ``served`` model. Claims get their
+default class and the annotation ``bind-completed``, which a real scheduler needs.
 """
 
 BUDGET_CONDITIONS = "budget-conditions"

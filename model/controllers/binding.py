@@ -20,6 +20,7 @@ from wavetank.model.api.claims import (
     SELECTED_NODE,
     ZONE,
     claimant,
+    class_name,
     class_of,
     modes_of,
     requested_by,
@@ -42,6 +43,7 @@ from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.apiserver.requests import Create, Get, Response, UpdateStatus
 from wavetank.model.client.asks import Reconciled, Reconciling, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -52,6 +54,9 @@ AVAILABLE, BOUND, RELEASED = "Available", "Bound", "Released"
 
 WAITS_FOR_CONSUMER, NO_VOLUME = "waiting for the first consumer", "no matching PersistentVolume"
 """The notes of a reconcile that leaves a claim unbound."""
+
+BIND_COMPLETED = "pv.kubernetes.io/bind-completed"
+"""The annotation by which the real scheduler tells that a claim is bound."""
 
 RESYNC_PERIOD = 15
 """Seconds between two syncs of an object without an event (``--pvclaimbinder-sync-period``)."""
@@ -69,6 +74,10 @@ def reconcile(view: View, key: str) -> Reconciling:
         class_of(claim, view.list(StorageClass)),
         claim.spec.rest.get("volumeName"),
     )
+    if view.flag(FULL_STATUS) and storage_class and class_name(claim) is None and not named:
+        spec = evolve(claim.spec, storage_class_name=storage_class.metadata.name)
+        assigned: Response = yield view.update(evolve(claim, spec=spec))
+        return None if assigned.ok else try_again(assigned.reason)
     candidates = volumes_for(claim, storage_class, view.list(PersistentVolume), None)
     node = None
     if waits_for_a_pod(storage_class) and not named and key not in dict(map(claimant, candidates)):
@@ -87,9 +96,8 @@ def reconcile(view: View, key: str) -> Reconciling:
         volume = provisioned(claim, storage_class, node)
         response = yield Create(volume)
     name, version = volume.metadata.name, view.resource_version(claim)
-    if response.ok and not named:
-        rest = claim.spec.rest.set("volumeName", str(name))
-        response = yield view.update(evolve(claim, spec=evolve(claim.spec, rest=rest)))
+    if response.ok and (bound := _bound_to(view, claim, str(name))) != claim:
+        response = yield view.update(bound)
         claim, version = response.obj, response.resource_version
     if response.ok:
         response = yield UpdateStatus(
@@ -100,6 +108,14 @@ def reconcile(view: View, key: str) -> Reconciling:
         if response.ok
         else try_again(response.reason)
     )
+
+
+def _bound_to(view: View, claim: PersistentVolumeClaim, volume: str) -> PersistentVolumeClaim:
+    claim = evolve(claim, spec=evolve(claim.spec, rest=claim.spec.rest.set("volumeName", volume)))
+    if not view.flag(FULL_STATUS):
+        return claim
+    annotations = claim.metadata.annotations.set(BIND_COMPLETED, "yes")
+    return evolve(claim, metadata=evolve(claim.metadata, annotations=annotations))
 
 
 def _release(view: View, name: str) -> Reconciling:

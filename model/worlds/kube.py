@@ -27,6 +27,7 @@ from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS
 from wavetank.model.controllers.cron_job.controller import CRON_JOB
+from wavetank.model.controllers.csi_sidecars import ATTACHER, PROVISIONER
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
 from wavetank.model.controllers.databases import DATABASES
 from wavetank.model.controllers.deployment import DEPLOYMENT
@@ -92,6 +93,8 @@ ON_REQUEST: tuple[Controller, ...] = (
     VOLUME_PROTECTION,
     CORE_ENDPOINTS,
     CONFIG_COLLECTOR,
+    PROVISIONER,
+    ATTACHER,
 )
 """Optional controllers, which run only if the configuration names them or needs them."""
 

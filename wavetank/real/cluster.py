@@ -13,15 +13,22 @@ from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.ranges import address_at
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.cast import component_of
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.csi_sidecars import ATTACHER, PROVISIONER
 from wavetank.model.controllers.job.tally import TRACKING
 from wavetank.model.evolve import evolve
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Model
 from wavetank.model.worlds.served import BEGINS
-from wavetank.real.programs import NODE_LIFECYCLE, PROGRAMS, SCHEDULER
+from wavetank.real.programs import ATTACH_DETACH, BINDER, NODE_LIFECYCLE, PROGRAMS, SCHEDULERS
+from wavetank.real.volumes import in_tree_storage
 
 _FIRST_ADDRESS = 10
+
+_SIDECARS = {BINDER: PROVISIONER.name, ATTACH_DETACH: ATTACHER.name}
+"""The process to which a real controller leaves work that the model's does itself."""
 
 _WAITS_FOR_OWN_WRITES, _TRACKS_ALL_JOBS = 36, 27
 """The first minor releases with ``stale_controller_consistency``, and with only tracked Jobs."""
@@ -29,13 +36,23 @@ _WAITS_FOR_OWN_WRITES, _TRACKS_ALL_JOBS = 36, 27
 
 def replaceable_components(model: Model[Any], config: KubeConfig) -> tuple[str, ...]:
     """Return the components of a cluster for which a real program can stand in."""
-    names = map(component_of, model.start(evolve(config, warm_up=0)).names)
-    has_profiles = any(each != type(each)() for each in config.schedulers)
-    return tuple(
-        name
-        for name in dict.fromkeys(names)
-        if name in PROGRAMS and not (name == SCHEDULER and has_profiles)
-    )
+    plane = model.start(evolve(config, warm_up=0))
+    names = dict.fromkeys(map(component_of, plane.names))
+    return tuple(name for name in names if name in PROGRAMS and not obstacle_to(name, plane))
+
+
+def obstacle_to(component: str, plane: ControlPlane) -> str:
+    """Return what in a cluster keeps a component from being real although it has a program."""
+    if component == BINDER:
+        return in_tree_storage((*plane.config.objects, *plane.config.edits))
+    if component not in SCHEDULERS or component not in plane.processes:
+        return ""
+    memory: Any = plane.processes[ProcessName(component)].memory
+    if memory.plugins:
+        return f"its plugin {memory.plugins[0].name} is written in Python"
+    profiles = memory.config.profiles if memory.config else ()
+    old = (each for each in profiles if each.release != "current")
+    return next((f"its profile {e.scheduler_name} emulates {e.release}" for e in old), "")
 
 
 def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfig:
@@ -53,11 +70,12 @@ def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfi
     used = {each.metadata.namespace for each in (*objects, *edits)} - {"", "default"}
     used -= {each.metadata.name for each in (*objects, *edits) if isinstance(each, Namespace)}
     real = tuple(components)
+    extra = (*config.extra_controllers, *(_SIDECARS[each] for each in real if each in _SIDECARS))
     absorbed = {CORDON_TAINT.name} if NODE_LIFECYCLE in real else set()  # upstream, they are one
     return evolve(
         config,
         controllers=tuple(each for each in config.controllers if each not in absorbed),
-        extra_controllers=tuple(each for each in config.extra_controllers if each not in absorbed),
+        extra_controllers=tuple(each for each in extra if each not in absorbed),
         objects=(*objects, *(Namespace(ObjectMeta(name, "")) for name in sorted(used))),
         edits=edits,
         begins=config.begins or format_time(BEGINS),

@@ -25,8 +25,9 @@ from wavetank.operators.process.listener import Listener
 from wavetank.operators.transport import ServerConnection
 from wavetank.real.discovery import kinds_of_process, limited_to
 from wavetank.real.informers import Informers, Responder, is_from_informer
-from wavetank.real.programs import GO_VARIABLES, PROGRAMS, command_for
+from wavetank.real.programs import BINDER, GO_VARIABLES, PROGRAMS, command_for
 from wavetank.real.releases import Release
+from wavetank.real.volumes import in_tree_storage
 from wavetank.serve.handler import IncomingRequest, ServerResponse, handle_request
 
 Exchange = tuple[ServerConnection, IncomingRequest]
@@ -95,6 +96,7 @@ class RealComponent:
 
     def start(self, now: float) -> None:
         """Start the program, and let it list what it watches."""
+        self._refuse_in_tree_storage()
         self.process.start(now - START_SECONDS)
         self.is_stirred = True
         self.wait_until_idle()
@@ -141,6 +143,7 @@ class RealComponent:
 
     def deliver_events(self) -> None:
         """Send the watch events that the program may see now, and wait for its reaction."""
+        self._refuse_in_tree_storage()
         if self.informers.deliver(self._current()):
             self.is_stirred = True
             self.wait_until_idle()
@@ -173,6 +176,13 @@ class RealComponent:
                     raise ProgramFailed(f"hangs: it computes for {HANG_CPU_SECONDS} s without rest")
                 if waited > PATIENCE_SECONDS:
                     raise CannotJudge(f"{self.name} was not idle after {PATIENCE_SECONDS} s")
+
+    def _refuse_in_tree_storage(self) -> None:
+        if component_of(self.name) == BINDER:
+            plane = self._current()
+            objects = (*plane.objects("StorageClass"), *plane.objects("PersistentVolume"))
+            if why := in_tree_storage(objects):
+                raise CannotJudge(f"the real {self.name} could act outside the cluster: {why}")
 
     def _describe_exit(self) -> str:
         log = self.process.log.read_text(errors="replace")

@@ -31,7 +31,8 @@ from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.program import begin
 from wavetank.model.sorts import ProcessName
 from wavetank.operators.transport import ServerConnection
-from wavetank.real.programs import NODE_LIFECYCLE
+from wavetank.real.programs import ATTACH_DETACH, NODE_LIFECYCLE
+from wavetank.real.volumes import shown_to_attach_detach
 from wavetank.serve.handler import IncomingRequest, WatchStream, encode_watch_events, handle_request
 
 _OF_A_REFLECTOR = re.compile(r"[?&](watch=|resourceVersion=|limit=500)")
@@ -144,10 +145,9 @@ class Informers:
             return request.path
         handled = Handled(begin(serve, request, plane.clock), plane.mint)
         listed: HttpResponse = to_the_end(plane.store, cache, handled)[2]
-        if listed.body.get("kind") != "PodList":
-            return listed
-        pods = tuple(map(self._shown_pod, listed.body["items"]))
-        return evolve(listed, body=listed.body.set("items", pods))
+        kind = listed.body.get("kind", "").removesuffix("List")
+        items = tuple(self._shown(kind, each) for each in listed.body.get("items", ()))
+        return evolve(listed, body=listed.body.set("items", items)) if items else listed
 
     def _send(self, plane: ControlPlane, opened: _OpenWatch) -> bool:
         watch, cache = opened.watch, plane.cache_for(self._name)
@@ -171,13 +171,18 @@ class Informers:
 
     def _tell(self, plane: ControlPlane, opened: _OpenWatch, events: Iterable[WatchEvent]) -> None:
         shown = (
-            evolve(each, object=self._shown_pod(each.object))
-            if each.object.get("kind") == Pod.kind and each.type != "BOOKMARK"
+            evolve(each, object=self._shown(each.object.get("kind", ""), each.object))
+            if each.type != "BOOKMARK"
             else each
             for each in events
         )
         backend = Responder(plane, partial(self._read, plane))
         opened.talk.tell(encode_watch_events(backend, opened.stream, shown, first=False))
+
+    def _shown(self, kind: str, obj: Json) -> Json:
+        if self._name.startswith(ATTACH_DETACH):
+            return shown_to_attach_detach(kind, obj)
+        return self._shown_pod(obj) if kind == Pod.kind else obj
 
     def _shown_pod(self, pod: Json) -> Json:
         """Show taint-based eviction the default tolerations, which the model leaves implicit."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -9,12 +10,16 @@ from attrs import frozen
 
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.operators.process.group import KUBECONFIG_PLACEHOLDER
+from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
+from wavetank.operators.process.group import KUBECONFIG_PLACEHOLDER, kubeconfig_in
 from wavetank.real.features import gates_to_enable
 from wavetank.real.releases import Release
+from wavetank.real.scheduler_file import scheduler_file
 
 SCHEDULER = "scheduler"
 NODE_LIFECYCLE = "node-lifecycle-controller"
+BINDER, ATTACH_DETACH = "persistentvolume-binder-controller", "attachdetach-controller"
 
 
 @frozen
@@ -39,7 +44,8 @@ class Program:
 _COLLECTOR = Program("garbagecollector", "gc", discovers=True)
 
 PROGRAMS: Mapping[str, Program] = {
-    SCHEDULER: Program("", short_timers=2.01),
+    **dict.fromkeys(SCHEDULERS, Program("", short_timers=2.01)),
+    ATTACH_DETACH: Program("attachdetach", short_timers=1.01),
     "batch-garbage-collector": _COLLECTOR,
     "config-garbage-collector": _COLLECTOR,
     "cronjob-controller": Program("cronjob", "cron-job", 28),
@@ -52,7 +58,7 @@ PROGRAMS: Mapping[str, Program] = {
     "job-controller": Program("job", "job", 28, short_timers=1.01),
     "namespace-controller": Program("namespace", "namespace", short_timers=5.01, discovers=True),
     NODE_LIFECYCLE: Program("nodelifecycle"),
-    "persistentvolume-binder-controller": Program("persistentvolume-binder"),
+    BINDER: Program("persistentvolume-binder"),
     "persistentvolume-protection-controller": Program("pv-protection"),
     "persistentvolumeclaim-protection-controller": Program("pvc-protection"),
     "pod-garbage-collector": Program("podgc"),
@@ -68,10 +74,9 @@ PROGRAMS: Mapping[str, Program] = {
 GO_VARIABLES = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "400MiB"}
 """One thread makes the order of goroutines nearly repeatable. A run is too short to need a GC."""
 
-_COMMON_FLAGS = (
+_COMMON_FLAGS = ("--secure-port=0", "--bind-address=127.0.0.1")  # it listens on no port
+_MANAGER_FLAGS = (
     f"--kubeconfig={KUBECONFIG_PLACEHOLDER}",
-    "--secure-port=0",  # it listens on no port
-    "--bind-address=127.0.0.1",
     "--leader-elect=false",  # the model holds the elections, and starts the winner
     "--kube-api-content-type=application/json",
     "--kube-api-qps=-1",
@@ -82,16 +87,20 @@ _SEPARATE_TAINT_EVICTION = 29
 
 
 def command_for(component: str, release: Release, config: KubeConfig, home: Path) -> list[str]:
-    """Return the command that runs one component, with one worker."""
+    """Return the command that runs one component, with one worker. Its files go in ``home``."""
     program = PROGRAMS[component]
     gates = gates_to_enable(component, release.minor, config)
     flags = [*_COMMON_FLAGS, *(f"--feature-gates={gate}=true" for gate in gates)]
     if not program.controller:
-        return [str(release.scheduler), *flags]
+        settings = (config.schedulers or (SchedulerConfig(),))[SCHEDULERS.index(component)]
+        file = home / "scheduler.json"
+        data = scheduler_file(settings, release.minor, str(kubeconfig_in(home)))
+        file.write_text(json.dumps(data), encoding="utf-8")
+        return [str(release.scheduler), *flags, f"--config={file}"]
     controllers = program.controller
     if component == NODE_LIFECYCLE and release.minor >= _SEPARATE_TAINT_EVICTION:
         controllers += ",taint-eviction-controller"
-    flags += [f"--controllers={controllers}", f"--flex-volume-plugin-dir={home}"]
+    flags += [*_MANAGER_FLAGS, f"--controllers={controllers}", f"--flex-volume-plugin-dir={home}"]
     if program.workers and release.minor >= program.workers_since:
         flags.append(f"--concurrent-{program.workers}-syncs=1")
     for flag, value in config.flags.items():

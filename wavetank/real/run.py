@@ -32,6 +32,7 @@ from wavetank.real.component import CannotJudge, LacksFeature, ProgramFailed, Re
 from wavetank.real.features import missing_features
 from wavetank.real.programs import NODE_LIFECYCLE
 from wavetank.real.releases import Release
+from wavetank.real.volumes import with_model_volume_names
 from wavetank.runs.fair_schedule import FairSchedule, Order
 from wavetank.runs.run import Run
 from wavetank.support.watchdog import watched_folder
@@ -301,9 +302,8 @@ class RealRun(Run[ControlPlane]):
         if self.requests > MAX_REQUESTS:
             raise CannotJudge(f"{name} has sent more than {MAX_REQUESTS} requests")
         media_type = request.headers.get("content-type", "application/json")
-        issue = IssueRequest(
-            name, request.method, request.target, media_type, request.body.decode()
-        )
+        body = with_model_volume_names(request.body.decode())
+        issue = IssueRequest(name, request.method, request.target, media_type, body)
         row, waiting = self.layer.rule_of(issue), self.world.processes[name].running
         assert row is not None
         super().take(row, issue)

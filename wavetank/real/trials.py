@@ -19,6 +19,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.world import Model
 from wavetank.real.cluster import completed_config, replaceable_components
 from wavetank.real.player import RealPlayer
+from wavetank.real.programs import PROGRAMS
 from wavetank.real.recovery import recover, require_decided
 from wavetank.real.releases import Release
 from wavetank.real.run import PHASE, RealRun
@@ -45,12 +46,14 @@ COMPONENT_OF_SUBJECT = {
     "pod_garbage": "pod-garbage-collector",
     "unreachable_nodes|taint_eviction": "node-lifecycle-controller",
     "pod_quota|object_quota|workload_quota|quota_resize": "resourcequota-controller",
-    "claim_binding": "persistentvolume-binder-controller",
+    "claim_binding": "persistentvolume",
+    "volume_": "persistentvolumeclaim-protection-controller",
+    "volume_failover": "attachdetach-controller",
     "leader_election|api_server_failover|old_replicasets": "replicaset-controller",
     "preemption|node_(cap|sel|sco)|pod_affinity|topology_spread|spread_replicas": "scheduler",
     "scheduled_resize|volume_scheduling": "scheduler",
 }
-"""The component that the clusters of a subject are about, by a pattern for the subject's start."""
+"""The start of the names of a subject's components, by a pattern for the subject's start."""
 
 
 @frozen
@@ -103,7 +106,8 @@ def subject_of(scenario: Scenario) -> str:
 def _components_about(scenario: Scenario) -> list[str]:
     """Return the component of a scenario's subject, and any whose requests its script disturbs."""
     subject = subject_of(scenario)
-    about = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
+    starts = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
+    about = [name for start in starts for name in PROGRAMS if name.startswith(start)]
     sites = [each.split()[1].partition(":")[0] for each in scenario.script if each[:3] == "at "]
     return [*about, *sites]
 

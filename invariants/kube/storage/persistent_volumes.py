@@ -37,6 +37,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 
 DOCS = "Kubernetes documentation: Persistent Volumes"
+PROVISIONER = "csi-provisioner"
 LostVolumes = frozenset[tuple[str, str]]
 
 
@@ -67,7 +68,7 @@ def lost_volumes(
 
     Each is paired with the UID of that claim.
     """
-    if seen.kind != PersistentVolume.kind or seen.by == BINDER:
+    if seen.kind != PersistentVolume.kind or seen.by in (BINDER, PROVISIONER):
         return lost
     uid = claim_uid_of(seen.before) if seen.verb == "updated" else ""
     if uid and claim_reference(seen.before) != claim_reference(seen.obj):
@@ -107,7 +108,7 @@ def pv_pvc_binding_is_one_to_one(
         if seen.kind != PersistentVolumeClaim.kind or seen.verb == "deleted":
             continue
         name = seen.obj.spec.rest.get("volumeName")
-        if seen.by == BINDER:
+        if seen.by == BINDER and _binds(seen):
             yield from _find_binding_errors(
                 seen, after.object(PersistentVolume.kind, name or ""), lost
             )
@@ -122,6 +123,13 @@ def pv_pvc_binding_is_one_to_one(
                     f"PersistentVolumeClaims {seen.key} and {key_of(other)} are both bound to "
                     f"PersistentVolume {name}"
                 )
+
+
+def _binds(seen: ApiEvent) -> bool:
+    """Return whether a write gives a claim its volumeName, or reports it as Bound."""
+    was, now = seen.before or seen.obj, seen.obj
+    is_named = now.spec.rest.get("volumeName") != was.spec.rest.get("volumeName")
+    return is_named or now.status.phase == "Bound"
 
 
 def _find_binding_errors(seen: ApiEvent, volume: Any, lost: LostVolumes) -> Iterator[str]:
@@ -162,7 +170,7 @@ def pv_not_released_while_pvc_exists(
 
     Nor does it delete a volume that is not claimed, such as a new one of the same name.
     """
-    for seen in (each for each in observed if each.by == BINDER):
+    for seen in (each for each in observed if each.by in (BINDER, PROVISIONER)):
         key, uid = claim_reference(seen.obj)
         claim = after.object(PersistentVolumeClaim.kind, key) if key else None
         is_deleted = isinstance(seen.request, Delete)

@@ -30,9 +30,14 @@ _RESCAN_S = 0.5
 """Seconds for which the list of a group's members is reused."""
 
 
+def kubeconfig_in(home: Path) -> Path:
+    """Return the path of the kubeconfig of a process with this home directory."""
+    return home / ".kube" / "config"
+
+
 def isolated_environment(home: Path, url: str, variables: Mapping[str, str] = {}) -> dict[str, str]:
     """Write a kubeconfig for ``url`` into ``home``, and return an environment with no other."""
-    kubeconfig = home / ".kube" / "config"
+    kubeconfig = kubeconfig_in(home)
     kubeconfig.parent.mkdir(exist_ok=True)
     kubeconfig.write_text(json.dumps(build_kubeconfig(url)), encoding="utf-8")
     kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_VARIABLES)}

@@ -1,0 +1,87 @@
+"""The external provisioner and attacher of a CSI driver whose operations always succeed.
+
+Models kubernetes-csi/external-provisioner and external-attacher. The model's binder and its
+attach/detach controller do this work themselves, so these run only beside the real controllers.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.claims import BY_HAND, SELECTED_NODE, class_of, waits_for_a_pod
+from wavetank.model.api.meta import is_deleting, key_of, names_in_key
+from wavetank.model.api.node import Node
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.stored_kinds import VolumeAttachment
+from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.client.asks import Reconciling, try_again
+from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.view import View
+from wavetank.model.controllers.binding import RELEASED, provisioned
+from wavetank.model.evolve import evolve
+from wavetank.model.program import program
+from wavetank.model.sorts import ProcessName
+
+REQUESTED_PROVISIONER = "volume.kubernetes.io/storage-provisioner"
+"""The claim annotation with which the binder asks for a volume."""
+
+PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
+"""The annotation of a dynamically provisioned volume."""
+
+
+@program
+def provision(view: View, key: str) -> Reconciling:
+    """Create the volume that the binder has requested for a claim, or delete a released volume."""
+    if names_in_key(key)[0]:
+        volume = _requested_volume(view, key)
+        if volume is None or view.get(PersistentVolume, key_of(volume)):
+            return None
+        response: Response = yield Create(volume)
+        return None if response.ok or response.code == 409 else try_again(response.reason)
+    volume = view.get(PersistentVolume, key)
+    if volume is None or volume.status.phase != RELEASED or is_deleting(volume):
+        return None
+    if volume.spec.rest.get("persistentVolumeReclaimPolicy") != "Delete":
+        return None
+    response = yield view.delete(volume)
+    return None if response.ok or response.code == 404 else try_again(response.reason)
+
+
+def _requested_volume(view: View, key: str) -> PersistentVolume | None:
+    claim = view.get(PersistentVolumeClaim, key)
+    if claim is None or claim.spec.rest.get("volumeName"):
+        return None
+    of, annotations = class_of(claim, view.list(StorageClass)), claim.metadata.annotations
+    if of is None or of.provisioner == BY_HAND or REQUESTED_PROVISIONER not in annotations:
+        return None
+    node = view.get(Node, annotations.get(SELECTED_NODE, ""))
+    if node is None and waits_for_a_pod(of):
+        return None
+    volume = provisioned(claim, of, node)
+    marks = volume.metadata.annotations.set(PROVISIONED_BY, of.provisioner)
+    return evolve(volume, metadata=evolve(volume.metadata, annotations=marks))
+
+
+def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+    """Return the object's key and all unbound claims, which stands for the periodic resync."""
+    claims = (e for e in view.list(PersistentVolumeClaim) if not e.spec.rest.get("volumeName"))
+    return (*(event.key,) * (event.kind == PersistentVolume.kind), *map(key_of, claims))
+
+
+@program
+def attach(view: View, key: str) -> Reconciling:
+    """Report a VolumeAttachment as attached. It gets no finalizer, so a detach takes no time."""
+    found = view.get(VolumeAttachment, key)
+    if found is None or found.status.rest.get("attached"):
+        return None
+    status = evolve(found.status, rest=found.status.rest.set("attached", True))
+    response: Response = yield view.update_status(evolve(found, status=status))
+    return None if response.ok or response.code == 404 else try_again(response.reason)
+
+
+PROVISIONER = Controller(
+    name=ProcessName("csi-provisioner"),
+    watches=(PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.kind, Node.kind),
+    reconcile=provision,
+    keys=_keys,
+)
+
+ATTACHER = Controller(ProcessName("csi-attacher"), (VolumeAttachment.kind,), attach)

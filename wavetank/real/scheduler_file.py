@@ -1,0 +1,95 @@
+"""Writes the KubeSchedulerConfiguration of a real scheduler."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from wavetank.manifests.scheduler_config import KIND
+from wavetank.model.api.codec import encode
+from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
+
+_STABLE_SINCE = 25
+"""The first minor release with version v1 of the configuration."""
+
+
+def scheduler_file(config: SchedulerConfig, minor: int, kubeconfig: str) -> dict[str, Any]:
+    """Return the file as JSON data. With it, kube-scheduler ignores the flags for its client."""
+    version = "v1" if minor >= _STABLE_SINCE else "v1beta3"
+    return {
+        "apiVersion": f"kubescheduler.config.k8s.io/{version}",
+        "kind": KIND,
+        "clientConnection": {
+            "kubeconfig": kubeconfig,
+            "contentType": "application/json",
+            "qps": -1,
+            "burst": 9999,
+        },
+        "leaderElection": {"leaderElect": False},
+        "parallelism": 1,
+        "podInitialBackoffSeconds": config.pod_initial_backoff_seconds,
+        "podMaxBackoffSeconds": config.pod_max_backoff_seconds,
+        "profiles": list(map(_profile, config.profiles)),
+    }
+
+
+def _profile(profile: ProfileConfig) -> dict[str, Any]:
+    data = {
+        "schedulerName": profile.scheduler_name,
+        "plugins": _plugins(profile),
+        "pluginConfig": [{"name": name, "args": args} for name, args in _args(profile).items()],
+    }
+    percentage = profile.percentage_of_nodes_to_score
+    return data | ({"percentageOfNodesToScore": percentage} if percentage else {})
+
+
+def _plugins(profile: ProfileConfig) -> dict[str, Any]:
+    plugins: dict[str, Any] = {}
+    for entry in profile.disabled:
+        point, _, name = entry.rpartition("/")
+        key = re.sub("_(.)", lambda found: found[1].upper(), point or "multi_point")
+        # A PreFilter can reject a pod too, and the model runs none without its Filter.
+        for each in ("preFilter", key) if key == "filter" else (key,):
+            plugins.setdefault(each, {}).setdefault("disabled", []).append({"name": name})
+    plugins.pop("unreserve", None)  # it is a part of Reserve
+    for name, weight in profile.weights.items():
+        if {name, f"score/{name}", "score/*"}.isdisjoint(profile.disabled):
+            enabled = plugins.setdefault("score", {}).setdefault("enabled", [])
+            enabled.append({"name": name, "weight": weight})
+    return plugins
+
+
+def _args(profile: ProfileConfig) -> dict[str, Any]:
+    """Return the arguments of the plugins for which they are not the defaults."""
+    defaults = _all_args(ProfileConfig())
+    return {name: args for name, args in _all_args(profile).items() if args != defaults[name]}
+
+
+def _all_args(profile: ProfileConfig) -> dict[str, Any]:
+    resources = [{"name": name, "weight": weight} for name, weight in profile.resources.items()]
+    strategy: dict[str, Any] = {"type": profile.scoring_strategy, "resources": resources}
+    if profile.shape:
+        shape = [{"utilization": used, "score": score} for used, score in profile.shape]
+        strategy["requestedToCapacityRatio"] = {"shape": shape}
+    constraints = profile.default_constraints
+    return {
+        "NodeResourcesFit": {
+            "scoringStrategy": strategy,
+            "ignoredResources": [each for each in profile.ignored_resources if "/" in each],
+            "ignoredResourceGroups": [e for e in profile.ignored_resources if "/" not in e],
+        },
+        "NodeResourcesBalancedAllocation": {
+            "resources": [{"name": name, "weight": 1} for name in profile.balanced_resources]
+        },
+        "NodeAffinity": {"addedAffinity": encode(profile.added_affinity)},
+        "InterPodAffinity": {"hardPodAffinityWeight": profile.hard_pod_affinity_weight},
+        "PodTopologySpread": {
+            "defaultingType": "System" if constraints is None else "List",
+            "defaultConstraints": [encode(each) for each in constraints or ()],
+        },
+        "VolumeBinding": {"bindTimeoutSeconds": profile.bind_timeout_seconds},
+        "DefaultPreemption": {
+            "minCandidateNodesPercentage": profile.min_candidate_nodes_percentage,
+            "minCandidateNodesAbsolute": profile.min_candidate_nodes_absolute,
+        },
+    }
