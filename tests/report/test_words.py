@@ -15,7 +15,8 @@ from wavetank.model.cluster.servers import ServerReceives
 from wavetank.report.page_data import build_page_data, describe_driver
 from wavetank.report.relevance import Relevance, order_lanes
 from wavetank.report.settings import describe_config
-from wavetank.report.terminal import MAX_LINE_LENGTH, format_counterexample, truncate_line
+from wavetank.report.step_text import MAX_LINE_LENGTH, truncate_line
+from wavetank.report.terminal import format_counterexample
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace
 from wavetank.views.scene import Fact, Lane

@@ -17,15 +17,8 @@ from wavetank.defects.defect import Anomaly
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.report.configuration import format_configuration
-from wavetank.report.terminal import (
-    STALE_TRACE_ADVICE,
-    VERDICT_TEXT,
-    describe_calm_phase,
-    format_loop,
-    format_rule_calls,
-    is_folded,
-    truncate_line,
-)
+from wavetank.report.step_text import describe_calm_phase, format_rule_calls, truncate_line
+from wavetank.report.terminal import STALE_TRACE_ADVICE, VERDICT_TEXT, format_loop, is_folded
 from wavetank.support.bundled_files import is_bundled
 from wavetank.support.errors import BadInput
 from wavetank.traces.controllers import only_needed_controllers

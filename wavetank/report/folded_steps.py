@@ -10,7 +10,7 @@ from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.work import CatchUp, Receive, Send
 from wavetank.report.focus import Focus
-from wavetank.report.terminal import describe_calm_phase, truncate_line
+from wavetank.report.step_text import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event
 
 MAX_DETAILS = 6

@@ -18,8 +18,8 @@ from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.report.focus import Focus, Highlight, current_evidence
 from wavetank.report.relevance import Relevance, order_lanes
 from wavetank.report.settings import describe_config, summarize_config
+from wavetank.report.step_text import describe_calm_phase
 from wavetank.report.terminal import VERDICT_TEXT as VERDICT_TEXT
-from wavetank.report.terminal import describe_calm_phase
 from wavetank.report.timeline import FATE_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
 from wavetank.runs.run import state_after

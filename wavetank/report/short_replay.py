@@ -7,7 +7,7 @@ from itertools import groupby
 
 from wavetank.invariants.plurals import format_count
 from wavetank.report.focus import Focus
-from wavetank.report.terminal import describe_calm_phase, truncate_line
+from wavetank.report.step_text import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event
 
 MAX_LINES = 15

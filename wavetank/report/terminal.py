@@ -10,8 +10,14 @@ from typing import Any
 
 from wavetank.defects.bank import put_back
 from wavetank.extensions import Extension, loaded_extensions
-from wavetank.invariants.plurals import format_count
 from wavetank.report.configuration import format_configuration
+from wavetank.report.focus import Focus
+from wavetank.report.folded_steps import format_folded_steps
+from wavetank.report.step_text import (
+    describe_calm_phase,
+    format_rule_calls,
+    truncate_line,
+)
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.traces.replay import ReplayStep, defect_of, level_label_of, replay_steps
@@ -32,10 +38,6 @@ STALE_TRACE_ADVICE = (
     "which saves a new trace if it still fails, and delete this one."
 )
 
-MAX_LINE_LENGTH = 160
-"""Maximum length of a step's line, in characters. The HTML page has the full text."""
-
-
 MAX_UNFOLDED_LINES = 24
 """A user's own trace whose steps take more lines than this has its routine steps folded."""
 
@@ -48,9 +50,6 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
     steps = _format_all_steps(trace, with_loop=with_loop)
     shows_loop = bool(trace.loop) or (with_loop and trace.verdict != "violated")
     if len(steps) > MAX_UNFOLDED_LINES and not shows_loop and is_folded(trace):
-        from wavetank.report.focus import Focus  # both import this module
-        from wavetank.report.folded_steps import format_folded_steps
-
         steps = [line for line, _ in format_folded_steps(Focus.of(trace))]
     return [
         *format_configuration(trace),
@@ -102,16 +101,6 @@ def describe_violating_step(step: ReplayStep, scene: Scene) -> str:
     return f"violated at its small step {len(step.small)}: {scene.told(before, step.small[-1][0])}"
 
 
-def format_rule_calls(trace: Trace, position: int) -> list[str]:
-    """Return a line for each call of a user's rule that begins after ``position`` actions."""
-    calls = trace.machine.calls if trace.machine else ()
-    lines = [f"  rule {call.text}" for call in calls if call.start == position]
-    is_last = position == len(trace.actions)
-    if is_last and trace.machine and trace.machine.ends and trace.machine.is_own_check:
-        lines.append("  then the faults stop, the system converges, and teardown runs")
-    return lines
-
-
 def collapse_repeats(lines: Iterable[str]) -> Iterator[str]:
     """Collapse consecutive identical lines into one with a count."""
     for line, run in groupby(lines):
@@ -119,33 +108,10 @@ def collapse_repeats(lines: Iterable[str]) -> Iterator[str]:
         yield line if times == 1 else f"{line} ({times:,} times)"
 
 
-def describe_calm_phase(verdict: CalmResult[Any]) -> str:
-    """Describe the recovery phase: ``32 rounds (213 steps), the last 2 repeat forever``."""
-    rounds = format_count(verdict.rounds, "round")
-    text = f"{rounds} ({format_count(len(verdict.actions), 'step')})"
-    return f"{text}, {describe_cycle(verdict)}" if verdict.findings and verdict.cycle else text
-
-
 def format_loop(verdict: CalmResult[Any]) -> list[str]:
     """Return lines for the steps that repeat forever, if there are any."""
     loop = verdict.actions[(0, *verdict.round_ends)[-verdict.cycle - 1] :]
     return [f"    repeats: {each}" for each in collapse_repeats(a.sentence() for a in loop)]
-
-
-def describe_cycle(verdict: CalmResult[Any]) -> str:
-    """Describe the cycle: ``the last one repeats forever``, or ``seems to`` if it is not
-    proven.
-    """
-    is_single = verdict.cycle == 1
-    last = "the last one" if is_single else f"the last {verdict.cycle}"
-    if verdict.certain:
-        return f"{last} {'repeats' if is_single else 'repeat'} forever"
-    return f"{last} {'seems' if is_single else 'seem'} to repeat forever"
-
-
-def truncate_line(line: str) -> str:
-    """Truncate a line to ``MAX_LINE_LENGTH`` characters, about two terminal rows."""
-    return line if len(line) <= MAX_LINE_LENGTH else f"{line[: MAX_LINE_LENGTH - 1].rstrip()}…"
 
 
 def replay_command(trace: Trace, path: Path) -> str:

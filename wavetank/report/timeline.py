@@ -14,7 +14,7 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.plurals import format_count
 from wavetank.model.world import Action, Transition
 from wavetank.report.message_tracking import MessageTracker
-from wavetank.report.terminal import format_rule_calls
+from wavetank.report.step_text import format_rule_calls
 from wavetank.runs.calm import CalmResult
 from wavetank.traces.machines import machine_check
 from wavetank.traces.replay import ReplayStep, is_checked_elsewhere, replay_steps

@@ -1,0 +1,45 @@
+"""Pieces of text that the terminal's step lists and the timeline have in common."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.invariants.plurals import format_count
+from wavetank.runs.calm import CalmResult
+from wavetank.traces.trace import Trace
+
+MAX_LINE_LENGTH = 160
+"""Maximum length of a step's line, in characters. The HTML page has the full text."""
+
+
+def format_rule_calls(trace: Trace, position: int) -> list[str]:
+    """Return a line for each call of a user's rule that begins after ``position`` actions."""
+    calls = trace.machine.calls if trace.machine else ()
+    lines = [f"  rule {call.text}" for call in calls if call.start == position]
+    is_last = position == len(trace.actions)
+    if is_last and trace.machine and trace.machine.ends and trace.machine.is_own_check:
+        lines.append("  then the faults stop, the system converges, and teardown runs")
+    return lines
+
+
+def describe_calm_phase(verdict: CalmResult[Any]) -> str:
+    """Describe the recovery phase: ``32 rounds (213 steps), the last 2 repeat forever``."""
+    rounds = format_count(verdict.rounds, "round")
+    text = f"{rounds} ({format_count(len(verdict.actions), 'step')})"
+    return f"{text}, {describe_cycle(verdict)}" if verdict.findings and verdict.cycle else text
+
+
+def describe_cycle(verdict: CalmResult[Any]) -> str:
+    """Describe the cycle: ``the last one repeats forever``, or ``seems to`` if it is not
+    proven.
+    """
+    is_single = verdict.cycle == 1
+    last = "the last one" if is_single else f"the last {verdict.cycle}"
+    if verdict.certain:
+        return f"{last} {'repeats' if is_single else 'repeat'} forever"
+    return f"{last} {'seems' if is_single else 'seem'} to repeat forever"
+
+
+def truncate_line(line: str) -> str:
+    """Truncate a line to ``MAX_LINE_LENGTH`` characters, about two terminal rows."""
+    return line if len(line) <= MAX_LINE_LENGTH else f"{line[: MAX_LINE_LENGTH - 1].rstrip()}…"
