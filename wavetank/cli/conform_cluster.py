@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from itertools import cycle, islice
 from pathlib import Path
 from typing import Any
@@ -15,10 +15,9 @@ from wavetank.cli.conform_report import (
     check_counts,
     check_themes,
     run_suite,
+    write_recording,
 )
 from wavetank.cli.options import add_alias
-from wavetank.cli.terminal import status
-from wavetank.conform.json_lines import new_recording
 from wavetank.conform.suite import load_suite
 from wavetank.support.errors import BadInput
 
@@ -100,16 +99,15 @@ def record_cluster(plots: Sequence[Any], folder: Path, path: Path, seed: int) ->
     """Write and return the recording. After an interrupt it has the rounds that were complete."""
     from wavetank.conform.cluster.recorder import record_scenarios, run_control_plane
 
-    rounds = sum(each.rounds for each in plots)
-    with (
-        new_recording(path) as stories,
-        status("starting the control plane") as progress,
-        run_control_plane(folder, plots[0].besides) as proxy,
-    ):
-        for so_far in record_scenarios(proxy, plots):
-            stories[:] = so_far
-            done = sum(len(each["rounds"]) for each in stories)
-            progress(f"{done} of {rounds} rounds, seed {seed}")
+    def record() -> Generator[list[Any], None, None]:
+        with run_control_plane(folder, plots[0].besides) as proxy:
+            yield from record_scenarios(proxy, plots)
+
+    def progress(stories: list[Any]) -> str:
+        done = sum(len(each["rounds"]) for each in stories)
+        return f"{done} of {sum(each.rounds for each in plots)} rounds, seed {seed}"
+
+    stories = write_recording(path, record(), progress, update=lambda _, so_far: so_far)
     for plot, story in zip(plots, stories, strict=True):
         if len(story["rounds"]) < plot.rounds:
             note = "ended early because the machine was overloaded"

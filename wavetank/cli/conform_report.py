@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import argparse
 import json
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.options import add_format_option
 from wavetank.cli.terminal import is_verbose, print_line, print_result, status
 from wavetank.cli.terminal import print_table as show_table
+from wavetank.conform.json_lines import new_recording
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
 if TYPE_CHECKING:
@@ -112,3 +114,22 @@ def print_table(rows: Sequence[Mapping[str, Any]]) -> None:
     for row in rows:
         table.add_row(*(cell(*each) for each in row.items()))
     show_table(table)
+
+
+def write_recording(
+    path: Path,
+    recorder: Generator[Any, None, None],
+    progress: Callable[[list[Any]], str],
+    *,
+    update: Callable[[list[Any], Any], list[Any]] = lambda lines, line: [*lines, line],
+) -> list[Any]:
+    """Run a recorder, and write and return its lines. After an interrupt it writes those so far.
+
+    ``update`` returns the lines after each value that the recorder yields, and ``progress``
+    describes them.
+    """
+    with new_recording(path) as lines, status("starting to record") as show, closing(recorder):
+        for each in recorder:
+            lines[:] = update(lines, each)
+            show(progress(lines))
+    return lines

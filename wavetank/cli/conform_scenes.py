@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 import argparse
-import time
-from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite
-from wavetank.cli.terminal import status
-from wavetank.conform.json_lines import new_recording
+from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite, write_recording
 
 EPILOG = """\
 examples:
@@ -19,9 +15,6 @@ examples:
 
 exit codes: 0 no difference, 1 a difference, 2 bad input
 """
-
-MAX_CONCURRENT, START_INTERVAL = 60, 0.7
-"""Maximum number of programs that run concurrently, and the seconds between their starts."""
 
 
 def add_to(suites: Any) -> None:
@@ -53,27 +46,12 @@ def run(options: argparse.Namespace) -> int:
 
 def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     """Write the recording. After an interrupt it has the scenes that were complete."""
-    from wavetank.conform.kubernetes.record.real_server import require_programs
-    from wavetank.conform.scenes.recorder import record_scene
-    from wavetank.conform.scenes.roles import ROLES
-    from wavetank.support.processes import kill_all
+    from wavetank.conform.scenes.recorder import record_scenes
 
-    require_programs(programs, *sorted({ROLES[each["role"]].program for each in scenes}))
-    futures: list[Future[Any]] = []
-    with (
-        status("recording") as progress,
-        ThreadPoolExecutor(MAX_CONCURRENT) as pool,
-        new_recording(path) as lines,
-    ):
-        try:
-            for scene in scenes:
-                progress(f"{len(futures)} of {len(scenes)} tests started")
-                futures.append(pool.submit(record_scene, programs.absolute(), scene))
-                time.sleep(START_INTERVAL)
-            for scene, future in zip(scenes, futures, strict=True):
-                progress(f"waiting for {scene['name']}")
-                future.result()
-        finally:
-            lines += [each.result() for each in futures if each.done() and not each.exception()]
-            pool.shutdown(wait=False, cancel_futures=True)
-            kill_all()
+    names = [each["name"] for each in scenes]
+    write_recording(
+        path,
+        record_scenes(programs, scenes),
+        lambda lines: f"{len(lines)} of {len(scenes)} tests",
+        update=lambda lines, new: sorted([*lines, new], key=lambda each: names.index(each["name"])),
+    )

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import argparse
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, check_counts, run_suite
-from wavetank.cli.terminal import status
-from wavetank.conform.json_lines import new_recording
+from wavetank.cli.conform_report import (
+    JSON_LINES,
+    add_suite_parser,
+    check_counts,
+    run_suite,
+    write_recording,
+)
 from wavetank.conform.suite import load_suite
 
 HELP = "Replay recorded decisions of kube-scheduler, plugin by plugin"
@@ -57,11 +60,9 @@ def record_scheduler(folder: Path, path: Path, seed: int, count: int) -> None:
     """Write the recording. After an interrupt it has the decisions that were complete."""
     from wavetank.conform.scheduler.recorder import record_decisions
 
-    with (
-        new_recording(path) as lines,
-        status("starting kube-scheduler") as progress,
-        closing(record_decisions(folder, seed, count)) as recordings,
-    ):
-        for so_far in recordings:
-            lines[:] = [so_far]
-            progress(f"{len(so_far['decisions'])} of {count} decisions, seed {seed}")
+    write_recording(
+        path,
+        record_decisions(folder, seed, count),
+        lambda lines: f"{len(lines[0]['decisions'])} of {count} decisions, seed {seed}",
+        update=lambda _, so_far: [so_far],
+    )

@@ -6,7 +6,6 @@ of the round, and its snapshot is taken just before the next round.
 
 from __future__ import annotations
 
-import heapq
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -26,6 +25,7 @@ from wavetank.conform.kubernetes.record.real_server import (
     run_api_server,
 )
 from wavetank.conform.kubernetes.record.sequence_recorder import SequenceRecorder
+from wavetank.conform.recorder import Script, component, run_scripts
 from wavetank.support.processes import Process
 
 CONTROLLERS = (
@@ -61,13 +61,7 @@ STARTS_PER_SECOND = 2
 MAX_DELAY = 2
 """Maximum delay in seconds. On a busy machine, a scenario whose turn comes later ends there."""
 
-_COMMON_FLAGS = (
-    "--leader-elect=false",
-    "--secure-port=0",
-    "--bind-address=127.0.0.1",
-    "--kube-api-qps=500",
-    "--kube-api-burst=500",
-)
+_COMMON_FLAGS = ("--kube-api-qps=500", "--kube-api-burst=500")
 
 
 @contextmanager
@@ -81,17 +75,10 @@ def run_control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[Gat
         proxy = started.enter_context(run_proxy(server))
         path, processes = server.kubeconfig(proxy.address), {}
         for name, options in PROGRAMS.items():
-            command = [
-                str(folder.absolute() / name),
-                f"--kubeconfig={path}",
-                *_COMMON_FLAGS,
-                *options,
-            ]
+            flags = [f"--kubeconfig={path}", *_COMMON_FLAGS, *options]
             if name == "kube-controller-manager":
-                command += [f"--controllers={each}" for each in besides]
-                command.append(f"--flex-volume-plugin-dir={path.with_name('volume-plugins')}")
-            log = path.with_name(f"{name}.log")
-            processes[name] = started.enter_context(Process(name, command, log))
+                flags += [f"--controllers={each}" for each in besides]
+            processes[name] = started.enter_context(component(folder / name, path.parent, *flags))
         _wait_for_garbage_collector(server, processes["kube-controller-manager"])
         processes["kube-scheduler"].check_running()
         yield proxy
@@ -113,28 +100,23 @@ def record_scenarios(proxy: GateProxy, plots: Sequence[ScenarioSpec]) -> Iterato
     """
     server, start = proxy.behind, int(time.time()) + 2
     send = SequenceRecorder(server, f"from-{start}", managed=False).unrecorded
-    stories, agenda, free = [], [], start
+    stories, scripts, free = [], [], start
     for place, plot in enumerate(plots):
         name, begins = f"{plot.name}-{len(proxy.gates):04}", start + place // STARTS_PER_SECOND
         if plot.alone:
-            agenda.append((float(free), -place - 1, _clear_cluster(send)))
+            scripts.append((free, _clear_cluster(send)))
             begins = free + ROUND_SECONDS
         free = max(free, begins + ROUND_SECONDS * plot.rounds)
         stories.append(story := plot.story(name, server.release, begins))
         stage = ScenarioClient(send, story)
         proxy.gates[name.encode()] = stage.gate
-        life = _record_rounds(stage, plot, story["rounds"])
-        agenda.append((float(begins), place, life))
-    while agenda:
-        when, place, life = heapq.heappop(agenda)
-        time.sleep(max(0, when - time.time()))
-        if time.time() <= when + MAX_DELAY and (again := next(life, None)):
-            heapq.heappush(agenda, (again, place, life))
+        scripts.append((begins, _record_rounds(stage, plot, story["rounds"])))
+    for _ in run_scripts(scripts, max_delay=MAX_DELAY):
         proxy.release()
         yield stories
 
 
-def _clear_cluster(send: Send) -> Iterator[float]:
+def _clear_cluster(send: Send) -> Script:
     """Delete the nodes and pods of all scenarios so far."""
     pods = send("GET", "/api/v1/pods", None, JSON)[1]["items"]
     for space in {each["metadata"]["namespace"] for each in pods}:
@@ -143,8 +125,8 @@ def _clear_cluster(send: Send) -> Iterator[float]:
     yield from ()
 
 
-def _record_rounds(stage: ScenarioClient, plot: ScenarioSpec, rounds: list[Any]) -> Iterator[float]:
-    """Alternate moves and snapshots, appending to ``rounds``. Yield the time at which to resume."""
+def _record_rounds(stage: ScenarioClient, plot: ScenarioSpec, rounds: list[Any]) -> Script:
+    """Alternate moves and snapshots, appending to ``rounds``."""
     before = list[Any]()
     for number in range(plot.rounds):
         made, refused = plot.moves(stage, number), []

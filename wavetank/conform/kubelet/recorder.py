@@ -12,7 +12,7 @@ import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from http.client import HTTPException
 from itertools import pairwise
@@ -37,6 +37,7 @@ from wavetank.conform.kubernetes.record.real_server import (
     run_api_server,
 )
 from wavetank.conform.kubernetes.record.sequence_recorder import JSON
+from wavetank.conform.recorder import Script, run_scripts
 from wavetank.support.errors import BadInput
 from wavetank.support.processes import Process
 
@@ -52,7 +53,7 @@ TICK = 0.25
 """Seconds between two observations of the containers."""
 
 
-def record_scenarios(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
+def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, None, None]:
     """Yield each scenario with its observations (``seen``) when it ends. Raises ``BadInput``."""
     require_programs(folder, "kube-apiserver", "kubelet")
     read_service_descriptors(folder / "kubelet")
@@ -108,26 +109,20 @@ class _Recorder:
             for name in {each["node"] for each in stories}
         }
 
-    def lived(self) -> Iterator[Any]:
+    def recordings(self) -> Iterator[Any]:
         for kind in ("Pod", "Node", "Lease"):
             Thread(target=self._watch, args=(kind,), daemon=True).start()
         for move in SETUP_MOVES:
             self._send(*request_of(self._stories[0], move))
-        lives = [
-            self._life(each, place * START_INTERVAL) for place, each in enumerate(self._stories)
+        now = time.time()
+        scripts = [
+            (now + place * START_INTERVAL, self._record(story))
+            for place, story in enumerate(self._stories)
         ]
-        while lives:
-            self._look()
-            for life in tuple(lives):
-                if story := next(life):
-                    lives.remove(life)
-                    yield story
-            time.sleep(TICK)
+        yield from filter(None, run_scripts([(now, self._observe_containers()), *scripts]))
 
-    def _life(self, story: Any, later: float) -> Iterator[Any]:
-        """Run one scenario. Yield None for each tick, and finally the recording."""
+    def _record(self, story: Any) -> Script:
         name, node = story["name"], self.nodes[story["node"]]
-        yield from _wait_until(time.time() + later)
         self._send("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
         if node.name not in self._busy:
             self._busy[node.name] = node
@@ -137,10 +132,10 @@ class _Recorder:
             node.kubelet.check_running()
             if time.time() > patience:
                 raise node.kubelet.error(f"is not ready after {TIMEOUT_SECONDS} s")
-            yield None
+            yield time.time() + TICK
         begins, uid = int(time.time()) + 2, ""
         for second, *move in story["moves"]:
-            yield from _wait_until(begins + second)
+            yield begins + second
             if len(move) == 1:
                 getattr(node, move[0])()
                 continue
@@ -148,7 +143,7 @@ class _Recorder:
             uid = answer["metadata"].get("uid", "")
             if code in (400, 403, 422):
                 raise BadInput(f"{name}: {answer['message']}")
-        yield from _wait_until(begins + story["seconds"])
+        yield begins + story["seconds"]
         seen = [[round(when - begins, 1), *what] for when, *what in self._seen.pop(name)]
         seen = [each for each in seen if each[1].startswith(("Container", *kinds_in(story)))]
         if node.name != SHARED_NODE:
@@ -157,7 +152,7 @@ class _Recorder:
         looks = pairwise((*self._looks, time.time()))
         stalled = max(after - before for before, after in looks if after > begins)
         about = {"release": self._server.release, "begins": begins, "stalled": round(stalled, 1)}
-        yield story | about | {"seen": seen}
+        return story | about | {"seen": seen}
 
     def _send(self, method: str, path: str, body: Any, type: str = JSON) -> tuple[int, Any]:
         with closing(self._server.connect()) as connection:  # the server closes idle connections
@@ -166,14 +161,16 @@ class _Recorder:
             response = connection.getresponse()
             return response.status, json.load(response)
 
-    def _look(self) -> None:
-        self._looks.append(time.time())
-        now = {key: None for key in list(self._last) if key[1].startswith("Container")}
-        for node in self._busy.values():
-            node.live()
-            now |= {(story, f"Container {name}"): has for story, name, has in node.running()}
-        for (story, what), has in now.items():
-            self._note(story, what, has)
+    def _observe_containers(self) -> Script:
+        while self._seen:
+            self._looks.append(time.time())
+            now = {key: None for key in list(self._last) if key[1].startswith("Container")}
+            for node in self._busy.values():
+                node.live()
+                now |= {(story, f"Container {name}"): has for story, name, has in node.running()}
+            for (story, what), has in now.items():
+                self._note(story, what, has)
+            yield time.time() + TICK
 
     def _watch(self, kind: str) -> None:
         connection = self._server.connect()
@@ -203,11 +200,6 @@ class _Recorder:
             self._seen.get(story, []).append((time.time(), what, now))
 
 
-def _wait_until(when: float) -> Iterator[None]:
-    while time.time() < when:
-        yield None
-
-
 def _record_in_namespaces(folder: Path) -> None:
     stories = json.load(sys.stdin)
     with run_api_server(str(folder / "kube-apiserver")) as server, ExitStack() as started:
@@ -216,7 +208,7 @@ def _record_in_namespaces(folder: Path) -> None:
         for node in recorder.nodes.values():
             started.enter_context(serve_cri(node.runtime, folder / "kubelet", node.folder / "cri"))
             started.callback(node.lose_power)
-        for story in recorder.lived():
+        for story in recorder.recordings():
             sys.stdout.write(f"{json.dumps(story)}\n")
             sys.stdout.flush()
 

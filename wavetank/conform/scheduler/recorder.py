@@ -22,6 +22,7 @@ from wavetank.conform.kubernetes.record.real_server import (
     run_api_server,
 )
 from wavetank.conform.kubernetes.record.sequence_recorder import SequenceRecorder
+from wavetank.conform.recorder import component
 from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.support.errors import BadInput
 from wavetank.support.processes import Process
@@ -59,16 +60,10 @@ def record_decisions(folder: Path, seed: int, count: int) -> Generator[dict[str,
 def _scheduler(folder: Path, server: RealApiServer, config: dict[str, Any]) -> Process:
     kubeconfig = server.kubeconfig()
     connection = {"clientConnection": {"kubeconfig": str(kubeconfig)}}
-    (path := kubeconfig.with_name("scheduler.json")).write_text(json.dumps(config | connection))
-    command = [
-        str(folder.absolute() / "kube-scheduler"),
-        f"--config={path}",
-        "--leader-elect=false",
-        "--secure-port=0",
-        "--bind-address=127.0.0.1",
-        "--vmodule=schedule_one=10,eventhandlers=3",
-    ]
-    return Process("kube-scheduler", command, path.with_suffix(".log"))
+    logging = "--vmodule=schedule_one=10,eventhandlers=3"
+    return component(
+        folder / "kube-scheduler", kubeconfig.parent, logging, config=config | connection
+    )
 
 
 class _SchedulerLog:
