@@ -54,7 +54,7 @@ class HuntOptions:
         return evolve(
             config,
             faults=config.faults if self.faults is None else self.faults,
-            wishes=config.wishes if self.wishes is None else self.wishes,
+            max_user_operations=config.wishes if self.wishes is None else self.wishes,
             warm_up=config.warm_up if self.warm_up is None else self.warm_up,
         )
 

@@ -69,7 +69,7 @@ def _build_experiment_config(experiment: Experiment, config: KubeConfig) -> Kube
         small,
         objects=tuple(obj for obj in small.objects if kind_and_key_of(obj) != experiment.without),
         granted=tuple(name for name in small.granted if name != experiment.without),
-        wishes=MAX_EXPERIMENT_PODS,
+        max_user_operations=MAX_EXPERIMENT_PODS,
         warm_up=WARM_UP_ROUNDS + max(in_turn, default=0),
     )
     return evolve(small, **experiment.settings)

@@ -113,7 +113,7 @@ def _find_failing_run(
     config = evolve(
         isolate_objects(whole, (*serving, owner)),
         warm_up=WARM_UP_ROUNDS,
-        wishes=1,
+        max_user_operations=1,
         behaviours=FrozenMap(dict.fromkeys((*images, *map(next_image, images)), DEFAULT_BEHAVIOUR)),
     )
     run = _simulate_rollout(config, owner)

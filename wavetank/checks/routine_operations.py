@@ -149,7 +149,12 @@ class _OperationRunner:
         failure. If a user's controller raises or hangs, nothing is simulated: the hunt reports
         that.
         """
-        config = evolve(config, warm_up=0, wishes=MAX_NODES_PER_OPERATION, rare_wishes=True)
+        config = evolve(
+            config,
+            warm_up=0,
+            max_user_operations=MAX_NODES_PER_OPERATION,
+            rare_user_operations=True,
+        )
         checker = build_operations_checker(self.layer, self.builtin_only)
         while True:
             run = Run(self.layer, config, checker)
@@ -338,7 +343,7 @@ def simulate_operations(
         for trial in alone if day.is_at_rest else ():
             base = Run(
                 day.layer,
-                evolve(trial.config, wishes=1),
+                evolve(trial.config, max_user_operations=1),
                 build_operations_checker(day.layer, builtin_only),
             )
             actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.world))

@@ -103,7 +103,7 @@ def build_user_controller_configs(config: KubeConfig) -> tuple[KubeConfig, ...]:
             *(each for each in unrelated if each.kind in created_kinds),
         ),
         controllers=names,
-        wishes=MAX_USER_OPERATIONS,
+        max_user_operations=MAX_USER_OPERATIONS,
         faults=FAULTS,
     )
     return (small, _with_every_edit(small, config)) if reconciled_resources(small) else (small,)

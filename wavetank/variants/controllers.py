@@ -54,7 +54,12 @@ FAULTS = {
 
 def _focused_config(controllers: tuple[str, ...], *objects: Any, **fields: Any) -> KubeConfig:
     return minimal_config(
-        *objects, controllers=controllers, faults=FAULTS, wishes=8, rare_wishes=True, **fields
+        *objects,
+        controllers=controllers,
+        faults=FAULTS,
+        max_user_operations=8,
+        rare_user_operations=True,
+        **fields,
     )
 
 

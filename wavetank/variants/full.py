@@ -21,7 +21,7 @@ _BARE = evolve(
     api_servers=1,
     controllers=("deployment-controller", "replicaset-controller"),
     faults=FrozenMap(),
-    wishes=24,
+    max_user_operations=24,
 )
 """A cluster in which objects are created, changed and deleted and only etcd fails, so that most
 steps are etcd's.

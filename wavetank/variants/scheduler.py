@@ -79,8 +79,8 @@ def scheduling_queue() -> KubeConfig:
         "ab",
         *pods,
         edits=edits,
-        wishes=6,
-        rare_wishes=True,
+        max_user_operations=6,
+        rare_user_operations=True,
         faults=faults,
         controllers=("scheduler",),
     )

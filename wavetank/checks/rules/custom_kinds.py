@@ -110,7 +110,10 @@ def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
     has_nodes = bool(manifests.of_kind("Node"))
     if not (has_nodes or manifests.of_kind("ResourceQuota")):
         return
-    layer, config = layer_named(OPERATIONS_WORLD), evolve(config, warm_up=WARM_UP_ROUNDS, wishes=1)
+    layer, config = (
+        layer_named(OPERATIONS_WORLD),
+        evolve(config, warm_up=WARM_UP_ROUNDS, max_user_operations=1),
+    )
     for workload in workloads_of(manifests):
         owner = workload.template_of
         surge = owner.metadata.annotations.get(SURGE_PODS, "")

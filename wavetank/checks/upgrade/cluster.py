@@ -105,7 +105,7 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
         edits=tuple(edits),
         patches=tuple(patches),
         granted=tuple(_granted(upgrade, config.objects, edits)),
-        wishes=len(steps),
+        max_user_operations=len(steps),
         images=(),
         faults=FrozenMap(),
     )

@@ -20,6 +20,7 @@ DEFECT = Anomaly(
     holds=("database_operator_checks_owner_uid_on_delete", "informer_caches_converge"),
     faults="none (event handlers lag a minute behind their watch)",
     config=evolve(
-        database_operator_config(database("db", 0, 1), database("db", 1, 1), faults={}), wishes=12
+        database_operator_config(database("db", 0, 1), database("db", 1, 1), faults={}),
+        max_user_operations=12,
     ),
 )

@@ -24,8 +24,8 @@ DEFECT = Anomaly(
         _SURPLUS,
         warm_up=0,
         nodes=0,
-        wishes=3,
-        rare_wishes=True,
+        max_user_operations=3,
+        rare_user_operations=True,
         controllers=("replicaset-controller", "garbage-collector"),
     ),
 )

@@ -18,7 +18,7 @@ DEFECT = Anomaly(
         web_deployment(1),
         nodes=1,
         faults={"unwell pod": 4},
-        wishes=2,
+        max_user_operations=2,
         images=("web:2",),
         controllers=DEPLOYMENT_CONTROLLERS,
     ),

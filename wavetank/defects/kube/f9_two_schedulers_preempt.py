@@ -32,6 +32,6 @@ DEFECT = Anomaly(
             deployment_with_priority("db", "high", 500),
         ),
         schedulers=TWO_SCHEDULERS[::-1],
-        wishes=1,
+        max_user_operations=1,
     ),
 )

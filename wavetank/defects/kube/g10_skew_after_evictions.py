@@ -25,7 +25,7 @@ DEFECT = Anomaly(
         web_with_pod_spec(
             3, topology_spread_constraints=(evolve(SPREAD_OVER_ZONES, when_unsatisfiable=SOFT),)
         ),
-        wishes=6,
+        max_user_operations=6,
         warm_up=3,
     ),
 )

@@ -31,8 +31,8 @@ DEFECT = Defect(
     config=config_in_zones(
         "ab",
         web_with_pod_spec(2),
-        wishes=3,
-        rare_wishes=True,
+        max_user_operations=3,
+        rare_user_operations=True,
         controllers=(*DEFAULT_CONTROLLERS, "pod-garbage-collector"),
     ),
     replaces=(Replacement("wavetank.model.cluster.informers", "receive", receive),),

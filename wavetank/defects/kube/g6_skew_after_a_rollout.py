@@ -17,7 +17,7 @@ DEFECT = Anomaly(
         "aab",
         web_with_pod_spec(2, topology_spread_constraints=(SPREAD_OVER_ZONES,)),
         images=("web:2",),
-        wishes=1,
+        max_user_operations=1,
         warm_up=3,
     ),
 )

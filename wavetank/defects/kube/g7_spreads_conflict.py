@@ -26,7 +26,7 @@ DEFECT = Anomaly(
             ),
         ),
         scales=(6,),
-        wishes=1,
+        max_user_operations=1,
         warm_up=3,
     ),
 )

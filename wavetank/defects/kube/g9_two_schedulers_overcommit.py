@@ -22,7 +22,7 @@ DEFECT = Anomaly(
     config=evolve(
         full_cluster_config({"n1": 600}, (web_pod("web"), web_pod("job", scheduler_name="batch"))),
         schedulers=TWO_SCHEDULERS,
-        wishes=0,
+        max_user_operations=0,
         warm_up=0,
     ),
 )

@@ -13,5 +13,7 @@ DEFECT = Anomaly(
     breaks=("node_with_fresh_lease_is_not_marked_unknown",),
     holds=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="a watch that stalls for a minute",
-    config=minimal_config(nodes=1, wishes=0, controllers=("node-lifecycle-controller",)),
+    config=minimal_config(
+        nodes=1, max_user_operations=0, controllers=("node-lifecycle-controller",)
+    ),
 )

@@ -23,7 +23,7 @@ DEFECT = Anomaly(
     faults="one pod that fails",
     config=minimal_config(
         with_template(_WEB, {PODS_NEEDED: "3"}, containers=(_PROBED,)),
-        wishes=0,
+        max_user_operations=0,
         faults={"unwell pod": 1},
         controllers=DEPLOYMENT_CONTROLLERS,
     ),

@@ -13,6 +13,6 @@ DEFECT = Anomaly(
     holds=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="a partitioned zone",
     config=minimal_config(
-        wishes=0, controllers=("node-lifecycle-controller",), faults={"cut node": 1}
+        max_user_operations=0, controllers=("node-lifecycle-controller",), faults={"cut node": 1}
     ),
 )

@@ -17,8 +17,8 @@ DEFECT = Anomaly(
         with_owners(web_replica_set(0, "a"), b=2),
         with_owners(web_replica_set(0, "b"), a=1),
         nodes=0,
-        wishes=2,
-        rare_wishes=True,
+        max_user_operations=2,
+        rare_user_operations=True,
         controllers=("garbage-collector",),
     ),
 )

@@ -20,7 +20,7 @@ DEFECT = Anomaly(
         Namespace(ObjectMeta("shop", "")),
         nodes=0,
         edits=(ConfigMap(ObjectMeta("late", "shop")),),
-        wishes=3,
+        max_user_operations=3,
         api_servers=2,
         faults={"stall api server": 1},
         controllers=("namespace-controller",),

@@ -19,7 +19,7 @@ DEFECT = Anomaly(
     faults="a node that is partitioned for five minutes",
     config=minimal_config(
         batch_job(JobSpec(1, 1)),
-        wishes=0,
+        max_user_operations=0,
         faults={"cut node": 1},
         behaviours=FrozenMap({"work:1": Behaviour(ends_after=900)}),
         controllers=("job-controller", "scheduler", "node-lifecycle-controller"),

@@ -23,7 +23,7 @@ DEFECT = Anomaly(
     config=minimal_config(
         CronJob(ObjectMeta("tick"), _TICK),
         nodes=1,
-        wishes=0,
+        max_user_operations=0,
         controllers=("cronjob-controller", "job-controller", "scheduler"),
     ),
 )

@@ -21,7 +21,7 @@ DEFECT = Anomaly(
     config=minimal_config(
         CronJob(ObjectMeta("tick"), _TICK),
         nodes=1,
-        wishes=0,
+        max_user_operations=0,
         faults={"skew clock": 1},
         controllers=("cronjob-controller",),
     ),
