@@ -23,6 +23,7 @@ from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.apiserver.routes import Route, route_of, served_rows, take_apart
 from wavetank.model.apiserver.spelling import as_kept
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import Moment
 from wavetank.model.values import frozen
@@ -75,16 +76,21 @@ def typed_request(request: HttpRequest) -> typed.Request:
     route = built_in_route(request.path)
     if route is None:
         return typed.Get("", request.path)
+    try:
+        return _typed_request(request, route, json_value(request.body or "{}"))
+    except (ValueError, TypeError, AttributeError):  # a malformed body, which the handler rejects
+        return typed.Patch(route.row.name, route.key, FrozenMap())
+
+
+def _typed_request(request: HttpRequest, route: Route, body: Any) -> typed.Request:
     kind, key, part = route.row.name, route.key, route.subresource
-    value = json_value(request.body) if request.body else None
-    body: dict[str, Any] = value if isinstance(value, dict) else {}
     if request.method == "GET":
         return typed.Get(kind, key) if route.name else typed.List(kind, key)
     if request.method == "DELETE":
         return _deletion(kind, key, body)
     if request.method == "PATCH":
         found = (name for media, name in _PATCH_TYPES.items() if media in request.content_type)
-        return typed.Patch(kind, key, freeze(value), next(found, "merge"), part, request.user_agent)
+        return typed.Patch(kind, key, freeze(body), next(found, "merge"), part, request.user_agent)
     if part == "binding":
         uid = body.get("metadata", {}).get("uid")
         return typed.Bind(key, body.get("target", {}).get("name", ""), uid)

@@ -157,7 +157,7 @@ def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
     from wavetank.real.trials import seeds_by_subject
 
     if not tally.judged:
-        yield "Nothing was checked: in no run did a real component send a request."
+        yield "Nothing was checked: no run with a request from a real component could be judged."
     elif not tally.alarms:
         yield f"{format_count(invariants, 'invariant')} held in every run that was judged."
     for cause, finding in tally.findings.items():

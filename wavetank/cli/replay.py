@@ -140,6 +140,8 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     clean = replay_clean(trace) if is_alone else None
     if clean is not None:
         print_line(f"without {trace.defect}: {clean.why}")
+    if is_alone and trace.has_real_components:
+        print_line("the real requests are recorded; `wavetank confirm --real DIR` runs it again")
     if outcome.drifted is not None:
         print_line(
             f"the model has changed: from step {outcome.drifted}, states differ from the saved "

@@ -21,7 +21,7 @@ from wavetank.runs.shrink import shrink
 from wavetank.support.errors import BadInput
 from wavetank.traces.controllers import only_needed_controllers
 from wavetank.traces.record import build_trace
-from wavetank.traces.replay import defect_of, machine_of, replay
+from wavetank.traces.replay import defect_of, machine_of, reject_real_trace, replay
 from wavetank.traces.saving import save_traces
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace, trace_name
@@ -54,6 +54,7 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _shrink_and_save(trace: Trace, options: argparse.Namespace) -> int:
+    reject_real_trace(trace, "shrunk further")
     outcome = replay(trace)
     if outcome.outcome != "same":
         raise BadInput(

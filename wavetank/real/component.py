@@ -38,8 +38,8 @@ START_SECONDS, START_STEP = 0.6, 0.1
 FIRST_POLL, LONGEST_POLL = 0.0007, 0.03
 """The real seconds between two looks at a program that is working."""
 
-HANG_CPU_SECONDS = 10
-"""The CPU time after which a program that has not become idle hangs."""
+WATCHED_AFTER_SECONDS, HANG_CPU_SECONDS = 1, 10
+"""A program that is still working after the real time hangs if it then uses up the CPU time."""
 
 PATIENCE_SECONDS = 300
 """The real time after which a program that is not idle, and does not compute, cannot be judged."""
@@ -170,7 +170,7 @@ class RealComponent:
                 raise ProgramFailed(self._describe_exit())
             else:
                 pause = min(pause * 1.5, LONGEST_POLL)
-            if (waited := monotonic() - began) > 1:
+            if (waited := monotonic() - began) > WATCHED_AFTER_SECONDS:
                 cpu_seconds = cpu_seconds or self.process.cpu_seconds
                 if self.process.cpu_seconds - cpu_seconds > HANG_CPU_SECONDS:
                     raise ProgramFailed(f"hangs: it computes for {HANG_CPU_SECONDS} s without rest")

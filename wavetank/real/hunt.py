@@ -43,6 +43,9 @@ SEEDS_PER_NEW_TRIAL, MIN_NEW_TRIALS = 4, 60
 BATCH_SIZE = 20
 """Trials in one task. A Dask worker starts a new process for each task."""
 
+MAX_FUTILE_TRIALS = 40
+"""A hunt ends after this many trials if none of them could be judged."""
+
 MIN_SHRINK_SECONDS = 10
 
 
@@ -220,7 +223,7 @@ def run_real_hunt(
     def next_batch() -> TrialBatch | None:
         left = BATCH_SIZE if hunt.runs is None else hunt.runs - total.judged - busy * BATCH_SIZE
         is_done = len(total.findings) >= (hunt.findings or inf) or time.time() >= (until or inf)
-        is_futile = not total.judged and total.silent + total.undecided.total() >= 3 * BATCH_SIZE
+        is_futile = not total.judged and total.silent + total.undecided.total() >= MAX_FUTILE_TRIALS
         chosen = (
             () if is_done or is_futile else tuple(islice(numbers, min(max(left, 0), BATCH_SIZE)))
         )

@@ -12,6 +12,7 @@ from wavetank.model.cluster.work import CatchUp, Receive, Send
 from wavetank.report.focus import Focus
 from wavetank.report.step_text import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event
+from wavetank.views.scene import Fate
 
 MAX_DETAILS = 6
 """Maximum number of lines under one step, and in the list of objects that were read."""
@@ -80,12 +81,15 @@ def _details(focus: Focus, number: int) -> list[str] | None:
 
 
 def _is_routine_with_real_components(focus: Focus, number: int) -> bool:
-    """Return whether a run has real components, and the step only passes on what they read or ask."""
+    """Return whether a step of a run with real components neither writes nor is rejected."""
     cluster, step = focus.timeline.scene.cluster, focus.timeline.steps[number]
     assert cluster is not None
     before, after = cluster(focus.timeline.steps[number - 1].world), cluster(step.world)
     is_passed_on = isinstance(step.action, IssueRequest | Receive | ServerReceives | Send | CatchUp)
-    return bool(after.config.real_components) and is_passed_on and after.store is before.store
+    if not (after.config.real_components and is_passed_on and after.store is before.store):
+        return False
+    rejected = (e for e in step.events() if getattr(e, "fate", None) is Fate.REJECTED)
+    return not any(rejected) or step.text.endswith("/status")  # a conflict that is retried at once
 
 
 def _listed(lines: Sequence[str], prefix: str) -> Iterator[tuple[str, bool]]:

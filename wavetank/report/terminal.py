@@ -62,8 +62,7 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
 
 def is_folded(trace: Trace) -> bool:
     """Return whether a trace comes from a user's machine or invariant, and has a cluster."""
-    is_real = bool(getattr(trace.config, "real_components", ()))
-    is_users = trace.machine is not None or bool(trace.objects_read) or is_real
+    is_users = trace.machine is not None or bool(trace.objects_read) or trace.has_real_components
     return is_users and scene_of(trace.layer).cluster is not None
 
 

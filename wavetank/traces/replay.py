@@ -301,6 +301,15 @@ def reject_machine_trace(trace: Trace, operation: str) -> None:
         )
 
 
+def reject_real_trace(trace: Trace, operation: str) -> None:
+    """Raise ``BadInput`` for a trace with real components, whose requests are only recorded."""
+    if trace.has_real_components:
+        raise BadInput(
+            f"a trace of real components cannot be {operation}, because they would send other "
+            "requests after other steps; `wavetank confirm TRACE --real DIR` runs it again"
+        )
+
+
 def rebase(trace: Trace) -> Trace | None:
     """Return a trace that violates the same invariant in the present model, or None.
 
@@ -308,6 +317,7 @@ def rebase(trace: Trace) -> Trace | None:
     between, and then shrunk.
     """
     reject_machine_trace(trace, "rebased")
+    reject_real_trace(trace, "rebased")
     defect = defect_of(trace)
     layer = layer_named(trace.layer)
     with put_back(defect):

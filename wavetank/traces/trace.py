@@ -121,3 +121,8 @@ class Trace:
     def is_own_check(self) -> bool:
         """Whether ``invariant`` is a method of a user's machine and not a declared invariant."""
         return self.machine is not None and self.machine.is_own_check
+
+    @property
+    def has_real_components(self) -> bool:
+        """Whether it records the requests of real controllers or of the real scheduler."""
+        return bool(getattr(self.config, "real_components", ()))
