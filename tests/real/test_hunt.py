@@ -110,10 +110,10 @@ def test_an_alarm_without_a_finding_did_not_repeat():
 
 
 def test_a_pass_says_what_it_covered(wavetank):
-    folder = control_plane()
+    folder = str(control_plane())
     done = wavetank("hunt", "--real", folder, folder, *ONE_RUN, "--format", "json")
-    result = json.loads(done.out)
-    assert (done.code, result["runs"], result["counterexamples"]) == (0, 1, [])
+    result = json.loads(done.stdout)
+    assert (done.returncode, result["runs"], result["counterexamples"]) == (0, 1, [])
     assert result["components"]["deployment-controller"]["requests"] > 0
 
 
@@ -130,8 +130,10 @@ def test_workers_find_shrink_and_save_a_users_false_claim(wavetank, tmp_path):
         "--format",
         "json",
     )
-    done = wavetank("hunt", "--real", control_plane(), "shop.yaml", "--with", "claim.py", *words)
-    (found,) = json.loads(done.out)["counterexamples"]
-    assert (done.code, found["invariant"], found["scenario"]) == (1, "at_most_one_pod", [])
+    done = wavetank(
+        "hunt", "--real", str(control_plane()), "shop.yaml", "--with", "claim.py", *words
+    )
+    (found,) = json.loads(done.stdout)["counterexamples"]
+    assert (done.returncode, found["invariant"], found["scenario"]) == (1, "at_most_one_pod", [])
     assert [each.name for each in (tmp_path / "traces").iterdir()] == [found["saved"][7:]]
-    assert wavetank("replay", found["saved"], "--with", "claim.py").code == 1
+    assert wavetank("replay", found["saved"], "--with", "claim.py").returncode == 1

@@ -163,13 +163,13 @@ class RealComponent:
         while not self.is_paused:
             if self._listener.poll(pause):
                 pause = FIRST_POLL
-            elif (timer := self.process.clock.next_timer()) and not self._listener.poll(0):
-                self.next_timer = timer
-                return
+            elif not (timer := self.process.clock.next_timer()):
+                pause = min(pause * 1.5, LONGEST_POLL)
             elif self.process.exit_code is not None:
                 raise ProgramFailed(self._describe_exit())
-            else:
-                pause = min(pause * 1.5, LONGEST_POLL)
+            elif not self._listener.poll(0):
+                self.next_timer = timer
+                return
             if (waited := monotonic() - began) > WATCHED_AFTER_SECONDS:
                 cpu_seconds = cpu_seconds or self.process.cpu_seconds
                 if self.process.cpu_seconds - cpu_seconds > HANG_CPU_SECONDS:
