@@ -25,9 +25,9 @@ from wavetank.operators.process.listener import Listener
 from wavetank.operators.transport import ServerConnection
 from wavetank.real.discovery import kinds_of_process, limited_to
 from wavetank.real.informers import Informers, Responder, is_from_informer
-from wavetank.real.programs import BINDER, GO_VARIABLES, PROGRAMS, command_for
+from wavetank.real.programs import ATTACH_DETACH, BINDER, GO_VARIABLES, PROGRAMS, command_for
 from wavetank.real.releases import Release
-from wavetank.real.volumes import in_tree_storage
+from wavetank.real.volumes import in_tree_storage, shown_to_attach_detach
 from wavetank.serve.handler import IncomingRequest, ServerResponse, handle_request
 
 Exchange = tuple[ServerConnection, IncomingRequest]
@@ -151,7 +151,10 @@ class RealComponent:
     def respond(self, number: int, response: Response) -> None:
         """Send the response to a pending request, and wait for the program's reaction."""
         talk, request = self.pending.pop(number)
-        answer = handle_request(Responder(self._current(), lambda call: as_http(response)), request)
+        http = as_http(response)
+        if http.body and component_of(self.name) == ATTACH_DETACH:
+            http = evolve(http, body=shown_to_attach_detach(http.body.get("kind", ""), http.body))
+        answer = handle_request(Responder(self._current(), lambda call: http), request)
         assert isinstance(answer, ServerResponse)
         talk.answer(evolve(answer, headers=()))  # with Retry-After, client-go would hide a failure
         self.is_stirred = True

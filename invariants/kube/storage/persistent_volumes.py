@@ -51,6 +51,14 @@ def has_claim(volume: PersistentVolume, claims: Iterable[Any]) -> bool:
     return claim_reference(volume) in ((key_of(each), each.metadata.uid) for each in claims)
 
 
+def _is_surplus(volume: PersistentVolume, plane: ControlPlane) -> bool:
+    """Return whether the volume's claim was bound to another volume, which was there first."""
+    key, uid = claim_reference(volume)
+    claim = plane.object(PersistentVolumeClaim.kind, key) if key else None
+    named = claim.spec.rest.get("volumeName") if claim and claim.metadata.uid == uid else None
+    return bool(named) and named != volume.metadata.name
+
+
 def _is_released(volume: PersistentVolume | None) -> bool:
     return volume is not None and volume.status.phase == "Released"
 
@@ -100,7 +108,7 @@ def pv_pvc_binding_is_one_to_one(
     for seen in observed:
         if seen.by == BINDER and seen.kind == PersistentVolume.kind and seen.verb == "updated":
             was, now = claim_uid_of(seen.before), claim_uid_of(seen.obj)
-            if was and was != now:
+            if was and was != now and not _is_surplus(seen.before, after):
                 yield (
                     f"claimRef.uid of PersistentVolume {seen.key} changed from {was} to "
                     f"{now or 'none'}; a binding is permanent"
@@ -166,7 +174,7 @@ def pv_not_released_while_pvc_exists(
     observed: tuple[ApiEvent, ...],
     lost: LostVolumes,
 ) -> Iterator[str]:
-    """The binder neither releases nor deletes a volume whose claim is in the store.
+    """The binder neither releases nor deletes a volume whose claim is in the store and has no other.
 
     Nor does it delete a volume that is not claimed, such as a new one of the same name.
     """
@@ -179,7 +187,7 @@ def pv_not_released_while_pvc_exists(
             for name, owner in lost
         ):
             continue  # a user has edited the claimRef; the deletion has only a UID precondition
-        if claim is not None and claim.metadata.uid == uid:
+        if claim is not None and claim.metadata.uid == uid and not _is_surplus(seen.obj, after):
             # A Released volume that a user has freed keeps its phase in the write that binds it.
             if is_deleted or (_is_released(seen.obj) and not _is_released(seen.before)):
                 yield f"{seen.sentence()}: it is reclaimed, although its claim {key} still exists"
