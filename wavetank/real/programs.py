@@ -100,7 +100,11 @@ def command_for(component: str, release: Release, config: KubeConfig, home: Path
     controllers = program.controller
     if component == NODE_LIFECYCLE and release.minor >= _SEPARATE_TAINT_EVICTION:
         controllers += ",taint-eviction-controller"
-    flags += [*_MANAGER_FLAGS, f"--controllers={controllers}", f"--flex-volume-plugin-dir={home}"]
+    flags += [
+        *_MANAGER_FLAGS,
+        f"--controllers={controllers}",
+        f"--flex-volume-plugin-dir={home}/flex",
+    ]
     if program.workers and release.minor >= program.workers_since:
         flags.append(f"--concurrent-{program.workers}-syncs=1")
     for flag, value in config.flags.items():

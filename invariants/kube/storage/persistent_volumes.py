@@ -174,9 +174,9 @@ def pv_not_released_while_pvc_exists(
     observed: tuple[ApiEvent, ...],
     lost: LostVolumes,
 ) -> Iterator[str]:
-    """The binder neither releases nor deletes a volume whose claim is in the store and has no other.
+    """A volume is neither released nor deleted while its claim exists and has no other volume.
 
-    Nor does it delete a volume that is not claimed, such as a new one of the same name.
+    Nor is a volume deleted that is not claimed, such as a new one of the same name.
     """
     for seen in (each for each in observed if each.by in (BINDER, PROVISIONER)):
         key, uid = claim_reference(seen.obj)
