@@ -112,7 +112,8 @@ def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHu
         if words["settings"]:
             raise BadInput(f"--real: the setting {words['settings'][0]} needs manifests")
     releases = tuple(map(find_release, folders))
-    request = HuntRequest.of(**(words := words | {"world": "kube"}))
+    words["world"] = "kube"
+    request = HuntRequest.of(**words)
     has_manifests = bool(request.manifests)
     known = replaceable_components(request.layer, request.config) if has_manifests else [*PROGRAMS]
     components = tuple(parse_names(options.components or ""))

@@ -230,6 +230,10 @@ def run_real_hunt(
         known = frozenset(total.findings)
         return TrialBatch(next(batches), hunt, chosen, known, until) if chosen else None
 
+    def relay(now: HuntProgress) -> None:
+        if now.found is not None:
+            on_trace(now.found)
+
     def take(news: Tally | TaskFinding | None) -> None:
         if isinstance(news, TaskFinding):
             on_trace(load_trace(news.trace, TRACE_SOURCE))
@@ -240,7 +244,7 @@ def run_real_hunt(
     with nullcontext() if pool is None else closing(pool):
         try:
             while pool is None and (batch := next_batch()):
-                take(part := batch.run(lambda now: now.found and on_trace(now.found)))
+                take(part := batch.run(relay))
                 if part.is_interrupted:
                     raise KeyboardInterrupt
             while pool is not None:
