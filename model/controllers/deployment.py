@@ -212,12 +212,9 @@ def _resize(
     writes: list[Request] = []
     for rs in owned:
         name, annotations, spec = rs.metadata.name, rs.metadata.annotations, rs.spec
-        # 1.34 leaves a stale desired-replicas annotation on a ReplicaSet that already has the right
-        # size, and then never rolls out again.
-        is_stale = number_in(rs, DESIRED) not in (None, deployment.spec.replicas)
-        if name in sizes or (is_stale and spec.replicas):
+        if name in sizes:  # any other keeps its annotations, even stale ones (anomaly B20)
             annotations = sized(annotations, strategy_of(deployment))
-            spec = evolve(spec, replicas=sizes.get(name, spec.replicas))
+            spec = evolve(spec, replicas=sizes[name])
         if rs is new:
             annotations = inherited(annotations, deployment)
             if revision_of(rs) < next_revision(owned, new):

@@ -24,14 +24,19 @@ from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healt
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
+    is_scaling_forever,
     owned_replica_sets,
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 
 
 @eventually(
@@ -48,7 +53,7 @@ def deployment_rollout_completes(
 
     A rolling update creates the new ReplicaSet even if the pods cannot become ready, unless a quota
     on ReplicaSets is used up. A finalizer on a ReplicaSet or pod can stall a rollout, and so can an
-    adopted pod of another template that never becomes ready.
+    adopted pod of another template that never becomes ready, and anomaly B20.
     """
     for deployment in plane.objects("Deployment"):
         if (
@@ -60,6 +65,8 @@ def deployment_rollout_completes(
         if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep:
             continue
         owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
+        if is_scaling_forever(deployment, owned):
+            continue
         new = [rs for rs in owned if has_current_template(rs, deployment)]
         is_begun = new or deployment.spec.strategy.type == "Recreate"
         if is_begun and not can_be_ready(plane, deployment):
@@ -111,6 +118,52 @@ def _is_held_by_a_finalizer(
         for pod in plane.objects(Pod.kind)
         if is_controlled_by(pod, rs) and pod.status.phase not in TERMINAL_PHASES
     )
+
+
+def _scaling_forever(plane: ControlPlane) -> list[Deployment]:
+    sets = plane.objects(ReplicaSet.kind)
+    return [each for each in plane.objects(Deployment.kind) if is_scaling_forever(each, sets)]
+
+
+def _may_resize(seen: ApiEvent) -> bool:
+    return seen.before is None or not isinstance(seen.request, UpdateStatus)
+
+
+@trigger(
+    "kube",
+    sees=(ApiEvent,),
+    of=(Deployment.kind, ReplicaSet.kind),
+    only=Only(where=_may_resize),
+    initially=lambda plane: map(key_of, _scaling_forever(plane)),
+)
+def deployment_was_resized_with_nothing_to_scale(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A Deployment gets the size of its only active ReplicaSet, or a Recreate one has several."""
+    return map(key_of, _scaling_forever(after))
+
+
+@eventually(
+    "kube",
+    source="Deployment documentation: Updating a Deployment; kubernetes pull request 138036",
+    within=rounds_to_converge,
+    needs=runs_controllers(DEPLOYMENT_CONTROLLER),
+    anomaly="B20",
+    unless=deployment_was_resized_with_nothing_to_scale,
+)
+def deployment_rollout_resumes_after_scaling(plane: ControlPlane) -> Iterator[str]:
+    """A Deployment that is not paused goes on with its rollout after it has been scaled."""
+    for deployment in _scaling_forever(plane):
+        if deployment.spec.paused or is_deleting(deployment):
+            continue
+        for rs in owned_replica_sets(deployment, plane.objects(ReplicaSet.kind)):
+            if rs.spec.replicas and not has_current_template(rs, deployment):
+                yield about(
+                    key_of(deployment),
+                    f"the rollout of Deployment {key_of(deployment)} has stopped: its old "
+                    f"ReplicaSet {key_of(rs)} keeps {format_count(rs.spec.replicas, 'replica')}, "
+                    "and a desired-replicas annotation is never updated",
+                )
 
 
 @sometimes("kube", source="Deployment documentation: rolling update", when=stored)

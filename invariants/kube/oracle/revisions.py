@@ -5,18 +5,31 @@ Source: ``getPatch`` in pkg/controller/daemon and pkg/controller/statefulset.
 
 from __future__ import annotations
 
+from typing import Any
+
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.wire import Json, freeze
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import recent
 
 
 def holds_template(revision: ControllerRevision, owner: DaemonSet | StatefulSet) -> bool:
     """Return whether the revision restores the owner's current pod template."""
-    return bool(revision.data == _patch(owner.spec.template))
+    patch = _patch(owner.spec.template)
+    return bool(revision.data == patch or _without_zeros(revision.data) == _without_zeros(patch))
+
+
+def _without_zeros(value: Any) -> Any:
+    """Drop the fields with zero values, which encoders are free to write or to omit."""
+    if isinstance(value, tuple):
+        return tuple(map(_without_zeros, value))
+    if not isinstance(value, FrozenMap):
+        return value
+    return {key: kept for key, each in value.items() if (kept := _without_zeros(each))}
 
 
 @recent(64)

@@ -81,6 +81,20 @@ def is_scaling(rs: ReplicaSet, deployment: Deployment) -> bool:
     return rs.spec.replicas > 0 and desired != str(deployment.spec.replicas)
 
 
+def is_scaling_forever(deployment: Deployment, sets: Iterable[ReplicaSet]) -> bool:
+    """Return whether its ReplicaSets record an earlier size, but none is due to be scaled.
+
+    Kubernetes then takes every sync for a scaling event, and never rolls out (anomaly B20).
+    """
+    active = [rs for rs in sets if rs.spec.replicas and is_owned(rs, deployment)]
+    recorded = [rs for rs in active if DESIRED_REPLICAS_ANNOTATION in rs.metadata.annotations]
+    if not any(is_scaling(rs, deployment) for rs in recorded):
+        return False
+    if len(active) > 1:
+        return deployment.spec.strategy.type == "Recreate"
+    return active[0].spec.replicas == deployment.spec.replicas
+
+
 def has_current_template(rs: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet has the Deployment's current pod template."""
     return _is_same_template(rs.spec.template, deployment.spec.template)

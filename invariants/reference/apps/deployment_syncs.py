@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     TEMPLATE_HASH_LABEL,
     has_current_template,
     is_fully_rolled_out,
+    is_scaling_forever,
     rollout_bounds,
 )
 from wavetank.invariants.reference.oracle.deployment_syncs import (
@@ -189,7 +190,8 @@ def deployment_scales_replicasets_per_strategy(
         yield f"{seen.sentence()}, after {did}; {step} requires {due}"
     for rs in () if sync.has_failed else sync.requested.values():
         desired = annotated_number(rs, DESIRED_REPLICAS_ANNOTATION)
-        if rs.spec.replicas and desired not in (None, sync.owner.spec.replicas):
+        is_left = is_scaling_forever(sync.owner, sync.sets)  # anomaly B20
+        if rs.spec.replicas and desired not in (None, sync.owner.spec.replicas) and not is_left:
             yield (
                 f"{seen.sentence()}, but leaves desired-replicas={desired} on ReplicaSet "
                 f"{key_of(rs)}; every later sync will scale instead of rolling out"
