@@ -353,7 +353,7 @@ def _has_words(action: Action, words: list[str]) -> bool:
 
 
 _COMMANDS: dict[str, Callable[..., None]] = {
-    "settle": Player._settle,
+    "settle": lambda player: player._settle(),  # subclasses override it
     "work": Player._work,
     "wait": Player._wait,
     "jump": Player._jump,
