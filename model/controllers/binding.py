@@ -68,8 +68,10 @@ def reconcile(view: View, key: str) -> Reconciling:
     if not names_in_key(key)[0]:
         return (yield from _release(view, key))
     claim = view.get(PersistentVolumeClaim, key)
-    if claim is None or claim.status.phase == BOUND:
+    if claim is None:
         return None
+    if claim.status.phase == BOUND:
+        return (yield from _keep_marked(view, claim))
     storage_class, named = (
         class_of(claim, view.list(StorageClass)),
         claim.spec.rest.get("volumeName"),
@@ -108,6 +110,15 @@ def reconcile(view: View, key: str) -> Reconciling:
         if response.ok
         else try_again(response.reason)
     )
+
+
+def _keep_marked(view: View, claim: PersistentVolumeClaim) -> Reconciling:
+    """Restore the annotation of a bound claim, which a replacement of the object removes."""
+    name = claim.spec.rest.get("volumeName")
+    if not name or (marked := _bound_to(view, claim, name)) == claim:
+        return None
+    response: Response = yield view.update(marked)
+    return None if response.ok else try_again(response.reason)
 
 
 def _bound_to(view: View, claim: PersistentVolumeClaim, volume: str) -> PersistentVolumeClaim:

@@ -94,7 +94,7 @@ def hunt_real(
 
 
 def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHunt, HuntRequest]:
-    from wavetank.real.cluster import replaceable_components
+    from wavetank.real.cluster import obstacle_to, replaceable_components
     from wavetank.real.hunt import RealHunt
     from wavetank.real.programs import PROGRAMS
     from wavetank.real.releases import find_release, holds_release
@@ -118,6 +118,8 @@ def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHu
     known = replaceable_components(request.layer, request.config) if has_manifests else [*PROGRAMS]
     components = tuple(parse_names(options.components or ""))
     for name in (each for each in components if each not in known):
+        if has_manifests and (why := obstacle_to(name, request.layer.start(request.config))):
+            raise BadInput(f"--components: {name} cannot be real in this cluster: {why}")
         raise BadInput(
             f"--components: no real program can stand in for {truncate_name(name)!r}"
             f"{did_you_mean(name, known)}; choose from: {', '.join(known)}"

@@ -10,12 +10,13 @@ from attrs import frozen
 
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.start import binds_claims
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
 from wavetank.operators.process.group import KUBECONFIG_PLACEHOLDER, kubeconfig_in
 from wavetank.real.features import gates_to_enable
 from wavetank.real.releases import Release
-from wavetank.real.scheduler_file import scheduler_file
+from wavetank.real.scheduler_file import scheduler_file, without_volume_plugins
 
 SCHEDULER = "scheduler"
 NODE_LIFECYCLE = "node-lifecycle-controller"
@@ -94,6 +95,7 @@ def command_for(component: str, release: Release, config: KubeConfig, home: Path
     if not program.controller:
         settings = (config.schedulers or (SchedulerConfig(),))[SCHEDULERS.index(component)]
         file = home / "scheduler.json"
+        settings = settings if binds_claims(config) else without_volume_plugins(settings)
         data = scheduler_file(settings, release.minor, str(kubeconfig_in(home)))
         file.write_text(json.dumps(data), encoding="utf-8")
         return [str(release.scheduler), *flags, f"--config={file}"]

@@ -7,10 +7,22 @@ from typing import Any
 
 from wavetank.manifests.scheduler_config import KIND
 from wavetank.model.api.codec import encode
+from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 
 _STABLE_SINCE = 25
 """The first minor release with version v1 of the configuration."""
+
+_VOLUME_PLUGINS = ("NodeVolumeLimits", "VolumeBinding", "VolumeRestrictions", "VolumeZone")
+
+
+def without_volume_plugins(config: SchedulerConfig) -> SchedulerConfig:
+    """Return the configuration for a cluster without a binder, where the model ignores claims."""
+    profiles = (
+        evolve(each, disabled=tuple(dict.fromkeys((*each.disabled, *_VOLUME_PLUGINS))))
+        for each in config.profiles
+    )
+    return evolve(config, profiles=tuple(profiles))
 
 
 def scheduler_file(config: SchedulerConfig, minor: int, kubeconfig: str) -> dict[str, Any]:

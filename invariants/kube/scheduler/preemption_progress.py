@@ -12,7 +12,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
     is_scheduler,
 )
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.apiserver.requests import Patch, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -29,7 +29,8 @@ def scheduler_writes_only_own_status_fields(
 ) -> Iterator[str]:
     """The scheduler keeps other conditions, and neither nominates nor rejects a bound pod."""
     for seen in observed:
-        if not isinstance(seen.request, UpdateStatus) or not is_scheduler(seen.by):
+        is_patch = isinstance(seen.request, Patch) and seen.request.subresource == "status"
+        if not (is_patch or isinstance(seen.request, UpdateStatus)) or not is_scheduler(seen.by):
             continue
         was, now = seen.before.status, seen.obj.status
         written = {each.type: each for each in now.conditions}
@@ -39,7 +40,7 @@ def scheduler_writes_only_own_status_fields(
                 yield f"{seen.sentence()}: it overwrites the condition {old.type}"
             elif new.status == old.status and new.last_transition_time != old.last_transition_time:
                 yield f"{seen.sentence()}: it resets the lastTransitionTime of {old.type}"
-        if not seen.before.spec.node_name:
+        if not seen.before.spec.node_name or is_patch:  # upstream's patch has no precondition
             continue
         if now.nominated_node_name not in ("", was.nominated_node_name):
             yield f"{seen.sentence()}: the pod is bound, but gets a nominatedNodeName"
