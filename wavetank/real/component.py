@@ -25,7 +25,15 @@ from wavetank.operators.process.listener import Listener
 from wavetank.operators.transport import ServerConnection
 from wavetank.real.discovery import kinds_of_process, limited_to
 from wavetank.real.informers import Informers, Responder, is_from_informer
-from wavetank.real.programs import ATTACH_DETACH, BINDER, GO_VARIABLES, PROGRAMS, command_for
+from wavetank.real.metrics import CUSTOM_METRICS, METRICS_PATH, serve_metrics
+from wavetank.real.programs import (
+    ATTACH_DETACH,
+    AUTOSCALER,
+    BINDER,
+    GO_VARIABLES,
+    PROGRAMS,
+    command_for,
+)
 from wavetank.real.releases import Release
 from wavetank.real.volumes import in_tree_storage, shown_to_attach_detach
 from wavetank.serve.handler import IncomingRequest, ServerResponse, handle_request
@@ -47,8 +55,8 @@ PATIENCE_SECONDS = 300
 _PANIC = re.compile(r'^(?:panic|fatal error): (.*)|Observed a panic\W+(?:panic=")?([^"\n]*)', re.M)
 _EVENTS = re.compile(r"/api(/v1|s/events\.k8s\.io/v1)/namespaces/[^/]+/events\b")
 
-_documents: dict[tuple[str, str, frozenset[str] | None], ServerResponse] = {}
-"""The discovery documents of clusters without CRDs, by path, format and visible kinds."""
+_documents: dict[tuple[str, str, frozenset[str] | None, bool], ServerResponse] = {}
+"""The discovery documents of clusters without CRDs, by path, format, kinds and added APIs."""
 
 
 class ProgramFailed(Exception):
@@ -200,6 +208,8 @@ class RealComponent:
         path = request.target.partition("?")[0]
         if take_apart(path) is None:
             talk.answer(self._document(path, request))
+        elif METRICS_PATH.match(path):
+            talk.answer(serve_metrics(self._current(), request.target))
         elif is_from_informer(request):
             self.informers.accept(self._current(), talk, request)
         elif request.method in ("POST", "PATCH") and _EVENTS.match(path):
@@ -209,10 +219,11 @@ class RealComponent:
 
     def _document(self, path: str, request: IncomingRequest) -> ServerResponse:
         plane = self._current()
-        backend = Responder(plane, lambda call: failure(404, "not found"))
+        aggregated = (CUSTOM_METRICS,) if self.name.startswith(AUTOSCALER) else ()
+        backend = Responder(plane, lambda call: failure(404, "not found"), aggregated)
         kinds = kinds_of_process(plane, self.name) if self.program.discovers else None
-        key = path, request.headers.get("accept", ""), kinds
-        documents = {} if backend.definitions() else _documents
+        key = path, request.headers.get("accept", ""), kinds, bool(aggregated)
+        documents = {} if plane.objects("CustomResourceDefinition") else _documents
         if key not in documents:
             answer = handle_request(backend, request)
             assert isinstance(answer, ServerResponse)

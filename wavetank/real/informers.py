@@ -49,10 +49,14 @@ def is_from_informer(request: IncomingRequest) -> bool:
 
 @define
 class Responder:
-    """The backend of the HTTP handler for one request: a state, and how to answer a call."""
+    """The backend of the HTTP handler for one request: a state, and how to answer a call.
+
+    ``aggregated``: APIs of other servers, which are only listed in discovery.
+    """
 
     plane: ControlPlane
     answer: Callable[[Call], HttpResponse | str]
+    aggregated: tuple[CustomResourceDefinition, ...] = ()
 
     @property
     def now(self) -> int:
@@ -61,7 +65,7 @@ class Responder:
 
     def definitions(self) -> Iterable[CustomResourceDefinition]:
         """Return the CRDs."""
-        return self.plane.objects(CustomResourceDefinition)
+        return (*self.plane.objects(CustomResourceDefinition), *self.aggregated)
 
     def call(self, call: Call) -> HttpResponse | str:
         """Return the response to a resource request, or the name of the watch that it opens."""

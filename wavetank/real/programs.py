@@ -11,6 +11,7 @@ from attrs import frozen
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.start import binds_claims
+from wavetank.model.controllers.root_ca import PLACEHOLDER_CERTIFICATE, ROOT_CA_PUBLISHER
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
 from wavetank.operators.process.group import KUBECONFIG_PLACEHOLDER, kubeconfig_in
@@ -19,6 +20,7 @@ from wavetank.real.releases import Release
 from wavetank.real.scheduler_file import scheduler_file, without_volume_plugins
 
 SCHEDULER = "scheduler"
+AUTOSCALER = "horizontal-pod-autoscaler"
 NODE_LIFECYCLE = "node-lifecycle-controller"
 BINDER, ATTACH_DETACH = "persistentvolume-binder-controller", "attachdetach-controller"
 
@@ -48,6 +50,7 @@ PROGRAMS: Mapping[str, Program] = {
     **dict.fromkeys(SCHEDULERS, Program("", short_timers=2.01)),
     ATTACH_DETACH: Program("attachdetach", short_timers=1.01),
     "batch-garbage-collector": _COLLECTOR,
+    "clusterrole-aggregation-controller": Program("clusterrole-aggregation"),
     "config-garbage-collector": _COLLECTOR,
     "cronjob-controller": Program("cronjob", "cron-job", 28),
     "daemonset-controller": Program("daemonset", "daemonset", 32),
@@ -55,7 +58,10 @@ PROGRAMS: Mapping[str, Program] = {
     "disruption-controller": Program("disruption"),
     "endpoint-controller": Program("endpoint", "endpoint"),
     "endpointslice-controller": Program("endpointslice", "service-endpoint", short_timers=1.01),
+    "endpointslice-mirroring-controller": Program("endpointslicemirroring"),
+    "ephemeral-volume-controller": Program("ephemeral-volume", "ephemeralvolume"),
     "garbage-collector": _COLLECTOR,
+    AUTOSCALER: Program("horizontalpodautoscaling", "horizontal-pod-autoscaler", 26),
     "job-controller": Program("job", "job", 28, short_timers=1.01),
     "namespace-controller": Program("namespace", "namespace", short_timers=5.01, discovers=True),
     NODE_LIFECYCLE: Program("nodelifecycle"),
@@ -64,7 +70,9 @@ PROGRAMS: Mapping[str, Program] = {
     "persistentvolumeclaim-protection-controller": Program("pvc-protection"),
     "pod-garbage-collector": Program("podgc"),
     "replicaset-controller": Program("replicaset", "replicaset"),
+    "replication-controller": Program("replicationcontroller"),
     "resourcequota-controller": Program("resourcequota", "resource-quota", discovers=True),
+    ROOT_CA_PUBLISHER.name: Program("root-ca-cert-publisher"),
     "serviceaccount-controller": Program("serviceaccount"),
     "sets-garbage-collector": _COLLECTOR,
     "statefulset-controller": Program("statefulset", "statefulset"),
@@ -107,6 +115,9 @@ def command_for(component: str, release: Release, config: KubeConfig, home: Path
         f"--controllers={controllers}",
         f"--flex-volume-plugin-dir={home}/flex",
     ]
+    if component == ROOT_CA_PUBLISHER.name:
+        (home / "ca.crt").write_text(config.root_ca or PLACEHOLDER_CERTIFICATE)
+        flags.append(f"--root-ca-file={home / 'ca.crt'}")
     if program.workers and release.minor >= program.workers_since:
         flags.append(f"--concurrent-{program.workers}-syncs=1")
     for flag, value in config.flags.items():

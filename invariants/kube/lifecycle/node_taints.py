@@ -50,21 +50,21 @@ def node_controllers_change_only_own_taints(
 ) -> Iterator[str]:
     """A controller that taints a node keeps the taints of others, its labels and its cordon.
 
-    It adds no taint twice, and does not reset ``timeAdded`` of a taint that stays.
+    It adds no taint twice, and does not reset ``timeAdded`` of a taint that stays. The real one
+    does reset it, when it adds a taint again from a stale cache (``AddOrUpdateTaintOnNode``).
     """
     for event, old, new in updated_objects(observed):
         owned = next((keys for by, keys in OWNED_TAINTS.items() if event.by.startswith(by)), None)
         if owned is None or not isinstance(new, Node):
             continue
-        if NODE_LIFECYCLE_CONTROLLER in before.config.real_components:
-            owned |= OWNED_TAINTS[CORDON_TAINT_CONTROLLER]
+        is_real = NODE_LIFECYCLE_CONTROLLER in before.config.real_components
+        owned |= OWNED_TAINTS[CORDON_TAINT_CONTROLLER] if is_real else set()
         changed = set(old.spec.taints) ^ set(new.spec.taints)
         for key in sorted({each.key for each in changed} - owned):
             yield f"{event.sentence()}: this changes the taint {key}, which is not the controller's"
         taints = [(each.key, each.effect) for each in new.spec.taints]
-        if len(set(taints)) < len(taints) or len({(t.key, t.effect) for t in changed}) < len(
-            changed
-        ):
+        is_replaced = len({(each.key, each.effect) for each in changed}) < len(changed)
+        if len(set(taints)) < len(taints) or (is_replaced and not is_real):
             yield f"{event.sentence()}: this adds a taint that the node already has"
         if (old.spec.unschedulable, old.metadata.labels) != (
             new.spec.unschedulable,
