@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually, sometimes
+from wavetank.invariants.kube.batch.recreated_jobs import jobs_replaced_during_relist
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
@@ -42,9 +43,12 @@ from wavetank.model.machines.container import EXIT_CODES
 @eventually(
     "kube",
     source="job_controller.go: syncOrphanPod; Suspending a Job",
+    ghosts=(jobs_replaced_during_relist,),
     within=rounds_to_converge,
 )
-def job_leaves_no_finalizers_or_expired_jobs(plane: ControlPlane) -> Iterator[str]:
+def job_leaves_no_finalizers_or_expired_jobs(
+    plane: ControlPlane, replaced: frozenset[str] = frozenset()
+) -> Iterator[str]:
     """Eventually no orphaned pod has the tracking finalizer, and expired Jobs are deleted.
 
     A Job's Suspended condition matches its spec, and a suspended Job has no active pods.
@@ -55,7 +59,7 @@ def job_leaves_no_finalizers_or_expired_jobs(plane: ControlPlane) -> Iterator[st
     for pod in plane.objects(Pod.kind):
         owner = controller_of(pod)
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and (
-            owner is None or owner.uid not in jobs
+            owner is None or owner.uid not in (*jobs, *replaced)  # anomaly T20
         ):
             yield (
                 f"pod {key_of(pod)} still has the finalizer {JOB_TRACKING_FINALIZER}, but no Job "

@@ -18,6 +18,7 @@ from wavetank.model.api.meta import (
     condition,
     controller_of,
     is_deleting,
+    key_of,
     names_in_key,
 )
 from wavetank.model.api.pod import Pod
@@ -30,10 +31,10 @@ from wavetank.model.client.asks import (
     Remember,
     again_after,
 )
-from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
-from wavetank.model.controllers.expectations import may_sync_pods
+from wavetank.model.controllers.expectations import may_sync_pods, owner_uid
 from wavetank.model.controllers.job.failures import (
     back_off,
     counts,
@@ -173,7 +174,7 @@ def bring_further(
 def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
     """Yield the tracked pods whose Job of this name is finished or gone (``syncOrphanPod``).
 
-    A pod without a controller is processed under its own key.
+    A pod without a controller, or whose Job has a successor, is processed under its own key.
     """
     namespace, name = names_in_key(key)
     counting = None if job is None or is_finished(job) else job.metadata.uid
@@ -181,11 +182,18 @@ def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
         counting = job.metadata.uid  # its manager removes the finalizers, even once it is finished
     for pod in filter(is_tracked, view.list(Pod, namespace)):
         owner = controller_of(pod)
-        if owner is None:
+        if owner is None or _has_replaced_job(view, pod):
             if pod.metadata.name == name:
                 yield pod
         elif (owner.kind, owner.name) == (Job.kind, name) and owner.uid != counting:
             yield pod
+
+
+def _has_replaced_job(view: View, pod: Pod) -> bool:
+    """Return whether the cache shows another Job under the name of the pod's Job."""
+    key = key_of_owner(Job.kind, pod)
+    job = view.get(Job, key) if key else None
+    return job is not None and job.metadata.uid != owner_uid(pod)
 
 
 def _manage(view: View, job: Job, pod_tally: Tally, known: Known) -> Program[Ask, Any, Managed]:
@@ -369,8 +377,13 @@ def _counted(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatu
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Job.kind:
-        return (event.key,)
-    is_orphan = controller_of(event.obj) is None and is_tracked(event.obj)
+        # A successor that a relist reports as an update releases no pods (anomaly T20).
+        pods = view.list(Pod, event.obj.metadata.namespace) if event.type == "ADDED" else ()
+        left = (pod for pod in pods if is_tracked(pod) and _has_replaced_job(view, pod))
+        return (event.key, *(key_of(p) for p in left if key_of_owner(Job.kind, p) == event.key))
+    is_orphan = is_tracked(event.obj) and (
+        controller_of(event.obj) is None or _has_replaced_job(view, event.obj)
+    )
     owners = (*owner_key(Job.kind, event), *keys_for_orphan(view, event, Job))
     return (*owners, *((event.key,) if is_orphan else ()))
 

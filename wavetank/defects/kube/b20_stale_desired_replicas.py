@@ -11,8 +11,9 @@ Cause: ``scale`` (pkg/controller/deployment/sync.go) returns early if the only a
 the right size, and leaves its desired-replicas annotation stale. ``isScalingEvent`` is then true in
 every sync. The same happens to a Recreate Deployment that is scaled with two active ReplicaSets.
 
-Reproduced on 1.34.3, also with a real kube-apiserver and etcd. Users have proposed fixes, which are
-not merged, so it is unconfirmed upstream.
+Reproduced with kube-controller-manager 1.34.3 and the model's API server. With a real API server
+and etcd, scaling both objects by hand stopped one of three Deployments, depending on which event
+came first. Users have proposed fixes, which are not merged, so it is unconfirmed upstream.
 """
 
 from wavetank.defects.defect import Anomaly

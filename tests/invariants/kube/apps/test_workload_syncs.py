@@ -14,8 +14,6 @@ from wavetank.scenarios.seed_corpus import Scenario
 UNSCHEDULED = {"nodes.zones": "", "plane.omitted": "both", "plane.fullStatus": True}
 
 ROLLOUT = {"subject": "deployment", "web.replicas": 2}, "roll_out web:2; settle; scale web 3"
-SAME_SIZE = {"subject": "deployment_history", "old1.image": "web:0", "old1.replicas": 1}
-RESIZED = SAME_SIZE | {"old1.desired": 2}, "settle"
 STUCK = {"subject": "deployment", "web.deadline": 20}, "wait 3"
 HISTORY = (
     {"subject": "deployment_history", "old1.image": "web:0", "old2.image": "web:2"}
@@ -30,8 +28,8 @@ LOADED = {"subject": "autoscaler", "hpa.metric": "externalAverage", "load.queue"
 FAULTS = [
     ("deployment_scales_replicasets_per_strategy", ROLLOUT, "scaling._scale_proportionally",
      "strategy.most if", "strategy.replicas if"),
-    ("deployment_scales_replicasets_per_strategy", RESIZED, "deployment._resize",
-     " or (is_stale and spec.replicas)", ""),
+    ("deployment_scales_replicasets_per_strategy", ROLLOUT, "deployment._resize",
+     "annotations = sized(annotations, strategy_of(deployment))", "pass"),
     ("deployment_new_replicaset_has_latest_revision", ROLLOUT, "new_replica_set.next_revision",
      "1 + max", "max"),
     ("deployment_prunes_to_revision_history_limit", HISTORY, "deployment._step",

@@ -1,0 +1,60 @@
+"""The pods of a deleted Job are released, even if another Job has taken its name.
+
+Source: Kubernetes documentation (Jobs: Job tracking with finalizers).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.jobs import JOB_DOCS, has_tracking_finalizer
+from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
+from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import about
+from wavetank.model.api.batch import Job
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.client.observed import Notified
+from wavetank.model.cluster.cluster import ControlPlane
+
+
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[str](),
+    sees=(Notified,),
+    by=(JOB_CONTROLLER,),
+    only=Only(streams=(Job.kind,)),
+)
+def jobs_replaced_during_relist(
+    uids: frozenset[str], before: ControlPlane, seen: Notified, after: ControlPlane
+) -> frozenset[str]:
+    """The UIDs of the Jobs whose controller was sent their successor, and not their deletion."""
+    updates = (each for each in seen.events if each.kind == Job.kind and each.old)
+    replaced = {e.old.metadata.uid for e in updates if e.old.metadata.uid != e.obj.metadata.uid}
+    return uids | replaced if replaced else uids
+
+
+@eventually(
+    "kube",
+    source=f"{JOB_DOCS}, Job tracking with finalizers",
+    within=rounds_to_converge,
+    needs=runs_controllers(JOB_CONTROLLER),
+    anomaly="T20",
+    ghosts=(jobs_replaced_during_relist,),
+    unless=jobs_replaced_during_relist,
+)
+def recreated_job_releases_pods_of_its_predecessor(
+    plane: ControlPlane, replaced: frozenset[str]
+) -> Iterator[str]:
+    """The pods of a Job that was deleted and recreated eventually lose the tracking finalizer."""
+    for pod in filter(has_tracking_finalizer, plane.objects(Pod.kind)) if replaced else ():
+        if (owner := controller_of(pod)) and owner.uid in replaced:
+            yield about(
+                owner.uid,
+                f"pod {key_of(pod)} still has the tracking finalizer, although its Job "
+                f"{owner.name} has been deleted and recreated",
+            )
