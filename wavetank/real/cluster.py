@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.model.api.batch import CronJob, Job, JobTemplate
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.service import Service
+from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.ranges import address_at
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
@@ -47,12 +49,19 @@ def obstacle_to(component: str, plane: ControlPlane) -> str:
         return in_tree_storage((*plane.config.objects, *plane.config.edits))
     if component not in SCHEDULERS or component not in plane.processes:
         return ""
+    objects = (*plane.config.objects, *plane.config.edits)
+    if not has_volume_binder(plane) and any(map(_makes_claims, objects)):
+        return "nothing binds the cluster's claims, so their pods could not be scheduled"
     memory: Any = plane.processes[ProcessName(component)].memory
     if memory.plugins:
         return f"its plugin {memory.plugins[0].name} is written in Python"
     profiles = memory.config.profiles if memory.config else ()
     old = (each for each in profiles if each.release != "current")
     return next((f"its profile {e.scheduler_name} emulates {e.release}" for e in old), "")
+
+
+def _makes_claims(obj: Any) -> bool:
+    return isinstance(obj, StatefulSet) and bool(obj.spec.volume_claim_templates)
 
 
 def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfig:

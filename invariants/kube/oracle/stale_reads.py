@@ -39,14 +39,24 @@ Deleted = tuple[tuple[str, int, str], ...]
 """(process, time on its clock, pod key) for each deletion."""
 
 
-@ghost("kube", start=lambda plane: Replaced(), sees=(Notified,), by=tuple(WORKLOAD_KINDS))
+@ghost("kube", start=lambda plane: Replaced(), sees=(Notified, Answered), by=tuple(WORKLOAD_KINDS))
 def versions_replaced_during_syncs(
-    replaced: Replaced, before: ControlPlane, seen: Notified, after: ControlPlane
+    replaced: Replaced, before: ControlPlane, seen: Notified | Answered, after: ControlPlane
 ) -> Replaced:
-    """The versions that events have replaced since a controller last got one while idle."""
-    if awaited_requests(before, seen.process):
-        return (*replaced, *((seen.process, e.kind, e.key, e.old) for e in seen.events))
-    return replaced and tuple(each for each in replaced if each[0] != seen.process)
+    """The versions that events have replaced since a controller last got one while idle.
+
+    A real program can begin a sync in the middle of a burst of events or of a relist. It counts as
+    idle only at the first event after a response, which leaves a mark without a kind.
+    """
+    is_real = seen.process.partition("#")[0] in before.config.real_components
+    mark = (seen.process, "", "", None)
+    if isinstance(seen, Answered):
+        return (*replaced, mark) if is_real and mark not in replaced else replaced
+    if not awaited_requests(before, seen.process) and (not is_real or mark in replaced):
+        replaced = replaced and tuple(each for each in replaced if each[0] != seen.process)
+        if not is_real:
+            return replaced
+    return (*replaced, *((seen.process, e.kind, e.key, e.old) for e in seen.events))
 
 
 @ghost(
@@ -122,12 +132,12 @@ class Write:
     def versions(self, kind: str, key: str) -> Versions:
         """Return the possible versions of an object.
 
-        A controller must know of the pods that it has just deleted, whatever its cache shows.
+        A controller must know of the other pods that it has just deleted, whatever its cache shows.
         """
         plane, by = self.plane, self.seen.by
         stored = plane.object(kind, key)
         is_deleted = kind == "Pod" and (by, clock_of(plane, by), key) in self.deleted
-        if is_deleted and not may_have_restarted(plane):
+        if is_deleted and key != self.seen.key and not may_have_restarted(plane):
             return Versions((stored,))
         older = (each[3] for each in self.replaced if each[:3] == (by, kind, key))
         return Versions((stored, last_delivered(plane, by, kind, key), *older))

@@ -1,0 +1,94 @@
+"""The guarantees for real workload controllers hold on the model's, and catch faults in them."""
+
+from contextlib import nullcontext
+from types import SimpleNamespace
+
+import pytest
+from attrs import evolve
+
+from wavetank.defects.bank import put_back
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+from wavetank.extensions import invariant_named
+from wavetank.generation.clusters import build_cluster
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.kube.oracle.stale_reads import Write, versions_replaced_during_syncs
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.scenarios.player import Player
+
+TWO_PODS = {"subject": "job", "work.parallelism": 2, "work.completions": 3}
+ORDERED = {"subject": "stateful_set", "web.replicas": 2}
+DUE = invariant_named(KUBE, "job_and_statefulset_create_only_pods_that_are_due")
+
+
+def played(recipe, script, *invariants):
+    cluster = build_cluster(recipe)
+    checked = [evolve(each, needs=lambda plane: True) for each in invariants]
+    run = Run(KUBE, cluster.config, Checker.of(KUBE, checked))
+    player = Player(run, cluster)
+    for command in ("hold finish_container", *script.split("; ")):
+        player.play(command)
+    return run
+
+
+@pytest.mark.parametrize(
+    ("invariant", "recipe", "script", "edit"),
+    [
+        (DUE, TWO_PODS, "settle", ("job.pods", "missing", " - len(of.active)", "")),
+        (DUE, ORDERED, "settle", ("stateful_set.controller", "_for_all", "sync.in_order", "False")),
+        (
+            invariant_named(KUBE, "job_reports_its_active_pods"),
+            TWO_PODS,
+            "settle; container_crashes; settle",
+            ("job.controller", "bring_further", "as_of_1_34 and ", ""),
+        ),
+    ],
+)
+def test_wrong_write_is_detected(invariant, recipe, script, edit):
+    edits = (SourceEdit(f"wavetank.model.controllers.{edit[0]}", *edit[1:]),)
+    defect = Defect(id="X1", name="x", title="x", source="x", model="kube", breaks=(), edits=edits)
+    for context, is_violated in ((nullcontext(), False), (put_back(defect), True)):
+        with context:
+            assert bool(played(recipe, script, invariant).findings) is is_violated
+
+
+@pytest.mark.parametrize(
+    ("invariant", "recipe", "process"),
+    [
+        (invariant_named(KUBE, "job_status_converges"), TWO_PODS, "job-controller"),
+        (
+            invariant_named(KUBE, "daemonset_status_converges"),
+            {"subject": "daemon_set"},
+            "daemonset-controller",
+        ),
+    ],
+)
+def test_stale_status_is_detected(invariant, recipe, process):
+    def evidence(script):
+        plane = played(recipe, script).world
+        plane = evolve(plane, config=evolve(plane.config, real_components=(process,)))
+        return list(invariant.check(plane, frozenset()))
+
+    assert not evidence("settle")
+    frozen = f"at {process}:UpdateStatus:*; delay; settle"
+    assert "reports status." in evidence(frozen)[0]
+
+
+def test_deleted_pod_may_have_been_chosen_from_a_stale_cache():
+    plane = played(TWO_PODS, "at job-controller:Create:Pod; hold job-controller/Pod; settle").world
+    key, by = "default/work-1", "job-controller"
+    deleted = ((by, plane.clock, key),)
+    own, other = (SimpleNamespace(by=by, key=each) for each in (key, "default/work-2"))
+    assert None in Write(plane, own, (), deleted).versions("Pod", key).each
+    assert None not in Write(plane, other, (), deleted).versions("Pod", key).each
+
+
+@pytest.mark.parametrize("real", [(), ("job-controller",)])
+def test_only_a_real_controller_may_lag_behind_a_burst_of_events(real):
+    plane = played(TWO_PODS, "settle").world
+    plane = evolve(plane, config=evolve(plane.config, real_components=real))
+    event = SimpleNamespace(kind="Pod", key="default/work-1", old="old")
+    seen = SimpleNamespace(process="job-controller", events=(event,))
+    replaced = versions_replaced_during_syncs.fold((), plane, seen, plane)
+    assert len(replaced) == len(real)
