@@ -83,7 +83,7 @@ def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
     if any(old.spec.rest.get(field) != new.spec.rest.get(field) for field in _sources()):
         what = "spec.persistentvolumesource is immutable after creation"
         yield Cause("spec.persistentvolumesource", FORBIDDEN, what)
-    if old.spec.rest.get("volumeMode") != new.spec.rest.get("volumeMode"):
+    if len({each.spec.rest.get("volumeMode", "Filesystem") for each in (old, new)}) > 1:
         yield Cause("volumeMode", INVALID, "field is immutable")
 
     if old.spec.rest.get("nodeAffinity") not in (None, new.spec.rest.get("nodeAffinity")):

@@ -11,6 +11,7 @@ from wavetank.generation.competing_pods import PROFILES
 from wavetank.manifests.scheduler_config import parse_scheduler_config
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec, StorageClass
+from wavetank.model.api.storage_validation import volume_change
 from wavetank.model.api.wire import Rest, freeze, thaw
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
@@ -77,6 +78,11 @@ def test_the_real_binder_gets_no_volume_that_an_in_tree_plugin_would_reclaim():
     assert in_tree_storage([StorageClass(ObjectMeta("disks", ""), "kubernetes.io/aws-ebs")])
     assert not in_tree_storage([volume(hostPath=path, persistentVolumeReclaimPolicy="Retain")])
     assert not in_tree_storage([volume(csi={}, persistentVolumeReclaimPolicy="Delete")])
+
+
+def test_spelling_out_the_default_volume_mode_is_no_change():
+    assert not list(volume_change(volume(volumeMode="Filesystem"), volume()))
+    assert list(volume_change(volume(volumeMode="Block"), volume()))
 
 
 def test_attached_volumes_get_unique_names_and_lose_them_again():

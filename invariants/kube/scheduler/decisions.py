@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.invariants.invariant import transition
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle.claims import StorageObjects
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
 from wavetank.invariants.kube.oracle.filters import (
     AFFINITY_NOT_MET,
@@ -25,10 +27,18 @@ from wavetank.invariants.kube.oracle.public_facts import (
     is_held_by_custom_plugin,
     last_delivered,
 )
-from wavetank.invariants.kube.oracle.scheduling import is_scheduler, namespace_labels
+from wavetank.invariants.kube.oracle.scheduling import (
+    is_scheduler,
+    must_be_scheduled,
+    namespace_labels,
+)
 from wavetank.invariants.kube.oracle.stale_decisions import has_known_inputs, overtaken_processes
-from wavetank.invariants.kube.oracle.state import ApiEvents
-from wavetank.invariants.kube.oracle.volumes import claim_keys, has_volume_binder
+from wavetank.invariants.kube.oracle.state import ApiEvents, runs_controllers
+from wavetank.invariants.kube.oracle.volumes import (
+    claim_keys,
+    find_volume_conflict,
+    has_volume_binder,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -40,13 +50,14 @@ from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.world import Action
 
 CLAIM, CLASS, BUDGET = "PersistentVolumeClaim", "StorageClass", "PodDisruptionBudget"
+_STORAGE = (CLAIM, "PersistentVolume", CLASS, "CSINode")
 PREEMPTION_DOCS = "Kubernetes documentation: Pod Priority and Preemption"
 PREEMPTIONS = Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,))
 
 
 def _stored(plane: ControlPlane) -> list[Any]:
     """Return the stored objects that scheduling depends on. Claims count only if they get bound."""
-    kinds = (Pod.kind, Node.kind, "Namespace", BUDGET, *(CLAIM,) * has_volume_binder(plane))
+    kinds = (Pod.kind, Node.kind, "Namespace", BUDGET, *_STORAGE * has_volume_binder(plane))
     return [obj for kind in kinds for obj in plane.objects(kind)]
 
 
@@ -69,6 +80,11 @@ def _unfit_reason(objects: Sequence[Any], key: str, node: str) -> str | None:
     placed = [
         (p, p.spec.node_name) for p in pods.values() if p.spec.node_name and not is_terminal(p)
     ]
+    used = [claims.get(each) for each in claim_keys(pods[key])]
+    if used and all(each and each.status.phase == "Bound" for each in used):
+        storage = StorageObjects(*(_by_key(objects, kind) for kind in _STORAGE))
+        if conflict := find_volume_conflict(storage, pods[key], nodes[node], placed):
+            return conflict
     namespaces = namespace_labels(_by_key(objects, "Namespace").values())
     return find_unfit_reason(pods[key], nodes[node], nodes, placed, namespaces)
 
@@ -119,8 +135,9 @@ def pod_bindings_satisfy_scheduling_constraints(
 ) -> Iterator[str]:
     """A pod is bound only to a node that meets its requirements, and not with a deleted claim.
 
-    These are its requests, host ports, tolerations, node selector, required affinities and spread
-    constraints. A pod whose binding is under way may satisfy another's affinity or spread.
+    These are its requests, host ports, tolerations, node selector, required affinities, spread
+    constraints and bound volumes. A pod whose binding is under way may satisfy another's affinity
+    or spread.
     """
     for seen in observed:
         if not is_scheduler(seen.by) or not has_known_inputs(before, seen.by, overtaken):
@@ -242,3 +259,34 @@ def preemption_violates_pdb_only_as_last_resort(
         why = _avoidable_violation(_stored(before), victims)
         if why and _avoidable_violation(delivered_objects(before, seen.by), victims):
             yield f"{seen.by} preempted pod {seen.key}: {why}"
+
+
+@eventually(
+    "kube",
+    source=f"{PREEMPTION_DOCS}, Preemption; User exposed information",
+    within=rounds_to_converge,
+    needs=runs_controllers(SCHEDULER_PROCESS),
+)
+def scheduler_eventually_preempts_for_pending_pod(plane: ControlPlane) -> Iterator[str]:
+    """A pod does not stay pending if it would fit on a node without the pods of lower priority.
+
+    Nor does a pending pod keep its nominatedNodeName. Both are checked while no pod is terminating,
+    and not for pods with volumes or with affinity to other pods.
+    """
+    pods = plane.objects(Pod.kind)
+    for pod in () if any(map(is_deleting, pods)) else _unbound_pods(pods):
+        spec, key = pod.spec, key_of(pod)
+        if not must_be_scheduled(plane, pod) or not _has_standard_filters(plane, pod):
+            continue
+        if spec.rest.get("volumes") or (spec.affinity and spec.affinity.pod):
+            continue
+        if nominated := pod.status.nominated_node_name:
+            yield f"pod {key} is still Pending and nominated for node {nominated}"
+        lower = [p for p in pods if p.spec.node_name and p.spec.priority < spec.priority]
+        if spec.rest.get("preemptionPolicy") == "Never":
+            continue
+        for node in sorted({each.spec.node_name for each in lower}):
+            victims = {id(each) for each in lower if each.spec.node_name == node}
+            remaining = [each for each in _stored(plane) if id(each) not in victims]
+            if plane.object(Node.kind, node) and not _unfit_reason(remaining, key, node):
+                yield f"pod {key} is still Pending, although preemption on node {node} makes room"

@@ -38,9 +38,11 @@ def scheduler_writes_only_own_status_fields(
             new = written.get(old.type)
             if new is None or (new != old and old.type not in ("PodScheduled", "DisruptionTarget")):
                 yield f"{seen.sentence()}: it overwrites the condition {old.type}"
+            elif is_patch:  # upstream's has no precondition, so it may rest on an older version
+                continue
             elif new.status == old.status and new.last_transition_time != old.last_transition_time:
                 yield f"{seen.sentence()}: it resets the lastTransitionTime of {old.type}"
-        if not seen.before.spec.node_name or is_patch:  # upstream's patch has no precondition
+        if not seen.before.spec.node_name or is_patch:
             continue
         if now.nominated_node_name not in ("", was.nominated_node_name):
             yield f"{seen.sentence()}: the pod is bound, but gets a nominatedNodeName"

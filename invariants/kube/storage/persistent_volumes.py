@@ -227,7 +227,9 @@ def volumes_eventually_bind_attach_and_reclaim(
             continue
         node = None
         if storage.waits_for_consumer(claim) and not storage.reserved_for(claim):
-            node = plane.object(Node.kind, selected_node_of(pods, claim))
+            # Upstream documents that a pod which bypasses the scheduler leaves its claim Pending.
+            users = () if BINDER in plane.config.real_components else pods
+            node = plane.object(Node.kind, selected_node_of(users, claim))
             if node is None:
                 continue
         state = f"PersistentVolumeClaim {key_of(claim)} is still {claim.status.phase}"

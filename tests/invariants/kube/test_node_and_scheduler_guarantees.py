@@ -54,6 +54,14 @@ MUTANTS = {
         "preemption",
         ("scheduler.preemption", "Preemption._candidate", "self.pod.spec.priority", "2**31"),
     ),
+    "scheduler_eventually_preempts_for_pending_pod": (
+        "preemption",
+        ("scheduler.preempting", "make_room", "not candidates", "True"),
+    ),
+    "pod_bindings_satisfy_scheduling_constraints": (
+        "volume_scheduling",
+        ("scheduler.volumes", "volume_binding", "can_be_on(each, info.node)", "True"),
+    ),
 }
 """For promises that no scripted bug breaks: the subject of the seeds to play, and a source edit."""
 
