@@ -11,6 +11,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.model.api.coordination import NODE_LEASES
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.sorts import ProcessName
 from wavetank.serve.handler import ServerResponse
@@ -22,7 +23,8 @@ def kinds_of_process(plane: ControlPlane, name: ProcessName) -> frozenset[str]:
     """Return the kinds on which a process may act."""
     if name.startswith(NAMESPACE_CONTROLLER):
         objects = (*(each.value for each in plane.store.keys.values()), *plane.config.edits)
-        kinds = {"Pod", *plane.informers, *(each.kind for each in objects)} - {"Lease"}
+        present = {each.kind for each in objects if each.metadata.namespace != NODE_LEASES}
+        kinds = {"Pod", *plane.informers} - {"Lease"} | present
     else:
         kinds = {stream for stream, informers in plane.informers.items() if name in informers}
     return frozenset(kind.partition(".")[0] for kind in kinds)

@@ -43,11 +43,11 @@ _COMPUTE = ("cpu", "memory", "ephemeral-storage")
 _OF_CLASS = ".storageclass.storage.k8s.io/"
 
 
-def amounts_of(quota: ResourceQuota, field: str) -> dict[str, int]:
-    """Return ``status.hard`` or ``status.used``."""
+def amounts_of(quota: ResourceQuota, field: str, part: str = "status") -> dict[str, int]:
+    """Return ``status.hard``, ``status.used`` or ``spec.hard``."""
     return {
         name: parse_quantity(str(text), 1000 if name.rpartition(".")[2] == "cpu" else 1)
-        for name, text in (quota.status.rest.get(field) or {}).items()
+        for name, text in (getattr(quota, part).rest.get(field) or {}).items()
     }
 
 

@@ -155,7 +155,7 @@ def quota_is_charged_before_object_creation(
 def find_status_errors(quota: ResourceQuota, list_kind: Callable[[str], Any]) -> Iterator[str]:
     """Yield where the status differs from the spec, or from the usage of the listed objects."""
     name = f"ResourceQuota {key_of(quota)}"
-    if dict(quota.status.rest.get("hard") or {}) != dict(quota.spec.rest.get("hard") or {}):
+    if amounts_of(quota, "hard") != amounts_of(quota, "hard", "spec"):
         yield f"status.hard of {name} does not match its spec.hard"
     used = amounts_of(quota, "used")
     for entry in sorted(used.keys() - amounts_of(quota, "hard").keys()):
