@@ -1,0 +1,261 @@
+"""Changes to the model that break no documented promise, so that no guarantee may reject them.
+
+Each is injected as a defect is. ``benchmarks/harmless_changes.py`` hunts them all.
+"""
+
+from itertools import chain, zip_longest
+from random import Random
+
+from attrs import frozen
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind, Level
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import forget_initial_states
+from wavetank.scenarios.search import ScenarioSearch, all_subjects
+from wavetank.scenarios.seed_corpus import shipped_seeds
+
+
+@frozen
+class Change:
+    """The change as a ``defect``, and the ``subjects`` whose clusters exercise it."""
+
+    defect: Defect
+    subjects: tuple[str, ...]
+
+
+CHANGES = {}
+
+
+def change(name, words, *edits):
+    """Add a change for the subjects with one of these words. Edits are (function, old, new)."""
+    subjects = tuple(each for each in all_subjects() if any(w in each for w in words.split()))
+    source_edits = tuple(
+        SourceEdit(*f"wavetank.model.{function}".split(":"), old, new)
+        for function, old, new in edits
+    )
+    defect = Defect(
+        id=name, name=name, title=name, source="", layer="kube", breaks=(), edits=source_edits
+    )
+    CHANGES[name] = Change(defect, subjects)
+
+
+def play_scenarios(subjects, level=Level.GUARANTEE, seed=0):
+    """Yield outcomes forever: the subjects' shipped seeds, alternating with new scenarios."""
+    forget_initial_states()
+    checked = (i for i in invariants_for(KUBE) if i.level is level and i.kind is not Kind.SOMETIMES)
+    search = ScenarioSearch(Checker.of(KUBE, checked), Random(seed), subjects=subjects)
+    seeds = [each for each in shipped_seeds() if each.recipe.get("subject") in subjects]
+    Random(seed).shuffle(seeds)
+    search.offer(seeds)
+    return filter(None, chain.from_iterable(zip_longest(map(search.play, seeds), search.explore())))
+
+
+PODS = "replica_set scale_down daemon_set job workload_quota"
+
+# -- order ----------------------------------------------------------------------------------------
+
+change(
+    "create-pods-in-reverse",
+    "daemon_set indexed_job",
+    ("controllers.expectations:create_pods", "enumerate(pods, 1)", "enumerate(pods[::-1], 1)"),
+)
+change(
+    "delete-pods-in-reverse",
+    PODS,
+    ("controllers.expectations:delete_pods", "for pod in pods:", "for pod in pods[::-1]:"),
+)
+change(
+    "scale-down-the-newest-old-replicaset-first",
+    "deployment rollout",
+    ("controllers.scaling:_reconcile_old", "_active(rollout.old)", "_active(rollout.old)[::-1]"),
+)
+change(
+    "create-a-pod-before-its-claims",
+    "stateful_set_claims",
+    (
+        "controllers.stateful_set.controller:_make",
+        "failed = yield from make_claims(sync.view, owner, ordinal)",
+        "failed = None",
+    ),
+)
+change(
+    "prune-job-history-in-reverse",
+    "cron_job",
+    ("controllers.cron_job.controller:too_old", "return excess", "return excess[::-1]"),
+)
+
+# -- names and tie-breaking -----------------------------------------------------------------------
+
+change(
+    "other-template-hash",
+    "deployment rollout",
+    ("controllers.new_replica_set:_hash_of", "% HASHES", "% 99991"),
+)
+change(
+    "other-revision-hash",
+    "daemon_set stateful_set",
+    ("controllers.revisions:hash_of", "[:8]", "[3:13]"),
+)
+change(
+    "other-job-names",
+    "cron_",
+    ("controllers.cron_job.controller:new_job", "-{due // 60}", "-t{due // 60:x}"),
+)
+change(
+    "scheduler-picks-the-last-best-node",
+    "node_capacity node_scoring affinity spread volume_scheduling",
+    (
+        "scheduler.decision:decide",
+        "totals.index(max(totals))",
+        "-1 - totals[::-1].index(max(totals))",
+    ),
+)
+change(
+    "preempt-on-the-last-best-node",
+    "preemption",
+    ("scheduler.preemption:best", "remaining = list(found)", "remaining = list(found)[::-1]"),
+)
+change(
+    "other-victim-among-equal-pods",
+    "scale_down replica_set spread_replicas",
+    (
+        "controllers.deletion_ranking:deletion_key",
+        'candidate.uid if now is not None else ""',
+        "[-ord(each) for each in candidate.uid]",
+    ),
+)
+
+# -- periods and back-off -------------------------------------------------------------------------
+
+change(
+    "slower-pod-gc",
+    "pod_garbage unreachable",
+    ("controllers.pod_garbage:reconcile", "Reconciled(SWEEP_SECONDS)", "Reconciled(45)"),
+)
+change(
+    "slower-node-monitor",
+    "unreachable taint_eviction",
+    ("controllers.node_lifecycle:reconcile", "Reconciled(MONITOR_SECONDS)", "Reconciled(12)"),
+)
+change(
+    "slower-autoscaler",
+    "autoscaler",
+    ("controllers.autoscaling.controller:_say", "Reconciled(EVERY_SECONDS,", "Reconciled(30,"),
+)
+change(
+    "retry-after-three-seconds",
+    f"{PODS} stateful_set deployment cascading namespace service_endpoints claim_binding",
+    ("client.asks:try_again", "requeue_after=0", "requeue_after=3"),
+)
+change(
+    "shorter-job-backoff",
+    "job",
+    ("controllers.job.failures:back_off", "FIRST_BACK_OFF << doublings", "7 << doublings"),
+)
+change(
+    "shorter-crash-loop-backoff",
+    "pod_lifecycle container_probes",
+    ("kubelet.containers:next_back_off", "twice or FIRST_BACK_OFF", "twice or 3"),
+)
+change(
+    "no-quota-retries",
+    "quota",
+    ("apiserver.admission.quota:within_quota", "range(RETRIES + 1)", "range(1)"),
+)
+
+# -- batches and failures -------------------------------------------------------------------------
+
+change(
+    "one-pod-per-replicaset-sync",
+    "replica_set scale_down deployment",
+    ("controllers.replica_set:_sync", "min(missing, BURST_REPLICAS)", "1"),
+    ("controllers.replica_set:_sync", "min(-missing, BURST_REPLICAS)", "1"),
+)
+change(
+    "one-pod-per-daemonset-sync",
+    "daemon_set",
+    (
+        "controllers.daemon_set.controller:_carry_out",
+        "plan.nodes[:BURST_REPLICAS], plan.gone[:BURST_REPLICAS]",
+        "plan.nodes[:1], plan.gone[:1]",
+    ),
+)
+change(
+    "stop-creating-at-the-first-failure",
+    PODS,
+    ("controllers.expectations:create_pods", "if failed and ends_a_batch(sent):", "if failed:"),
+)
+change(
+    "keep-empty-endpointslices",
+    "service slice",
+    ("controllers.slicing:_of_ports", "elif kept or kept == each.endpoints:", "elif True:"),
+    (
+        "controllers.slicing:sliced",
+        "[each for each in there if each.ports not in wanted]",
+        "[each for each in there if each.ports not in wanted and (each.endpoints or not wanted)]",
+    ),
+)
+change(
+    "record-success-in-a-second-write",
+    "cron_job",
+    (
+        "controllers.cron_job.controller:_noted",
+        "    return evolve(status, active=tuple(active), last_successful_time=last)",
+        "    if len(active) < len(status.active) and not too_old(cron, jobs):\n"
+        "        last = status.last_successful_time\n"
+        "    return evolve(status, active=tuple(active), last_successful_time=last)",
+    ),
+)
+
+# -- other requests and inputs --------------------------------------------------------------------
+
+change(
+    "read-the-replicaset-before-each-sync",
+    "replica_set scale_down pod_adoption",
+    (
+        "controllers.replica_set:_sync",
+        "    missing = rs.spec.replicas - len(active)",
+        "    from wavetank.model.apiserver.requests import Get\n"
+        '    yield Get(rs.kind, f"{rs.metadata.namespace}/{rs.metadata.name}")\n'
+        "    missing = rs.spec.replicas - len(active)",
+    ),
+)
+change(
+    "requeue-statefulsets-every-half-minute",
+    "stateful_set",
+    ("controllers.stateful_set.controller:_sync", "Reconciled(wait,", "Reconciled(wait or 30,"),
+)
+change(
+    "patch-owner-references",
+    "owner_graph cascading",
+    (
+        "controllers.garbage_collector:_rewrite",
+        "    response: Response = yield Update(obj, entry.resource_version)",
+        "    from wavetank.model.api.codec import encode\n"
+        "    from wavetank.model.api.wire import freeze\n"
+        "    from wavetank.model.apiserver.requests import Patch\n"
+        "    data = encode(obj.metadata)\n"
+        '    body = {name: data.get(name) or None for name in ("ownerReferences", "finalizers")}\n'
+        '    body["resourceVersion"] = str(entry.resource_version)\n'
+        '    response = yield Patch(obj.kind, key_of(obj), freeze({"metadata": body}))',
+    ),
+)
+change(
+    "count-available-pods-instead-of-reading-status",
+    "deployment rollout",
+    (
+        "controllers.deployment:_step",
+        "    recreates = ",
+        "    from wavetank.model.controllers.replica_set import is_active, status_of\n"
+        "    def counted(rs):\n"
+        "        pods = list(filter(is_active, view.managed_by(Pod, rs.metadata.uid)))\n"
+        "        available = status_of(rs, pods, view.now).available_replicas\n"
+        "        return evolve(_size(rs), available=min(available, rs.spec.replicas))\n"
+        "    rollout = Rollout.of(new and counted(new), map(counted, set(owned) - {new}))\n"
+        "    recreates = ",
+    ),
+)
