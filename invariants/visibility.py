@@ -36,9 +36,10 @@ PRIVATE_IN_RAFT = frozenset(
         *("progress", "applying", "pending_conf_index", "uncommitted_size"),
         *("election_elapsed", "heartbeat_elapsed"),
         *("pending_reads", "postponed_reads", "confirmed_reads", "ready_reads"),
+        *("sent", "stream", "remaining_ttl"),
     }
 )
-"""The bookkeeping of etcd-io/raft. The state in figure 2 of the Raft paper is public."""
+"""The bookkeeping of etcd-io/raft and of etcd's watches and leases. Raft's figure 2 is public."""
 
 _INVARIANTS, _MODEL = "wavetank.invariants.", "wavetank.model."
 _OPAQUE = {"wavetank.model.same", "wavetank.invariants.invariant"}

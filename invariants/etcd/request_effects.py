@@ -21,9 +21,7 @@ from wavetank.model.etcd.call import ITSELF, Call
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.errors import CORRUPT_CLUSTER, INVALID_TOKEN, NO_SPACE, PERMISSION_DENIED
 from wavetank.model.etcd.lease_requests import (
-    LeaseCheckpoint,
     LeaseGrant,
-    LeaseKeepAlive,
     LeaseRevoke,
 )
 from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm
@@ -121,7 +119,7 @@ store.
 """
 
 
-def _store_before_request(
+def store_before_request(
     seen: Executed | Returned, before: EtcdWorld, after: EtcdWorld
 ) -> Store | None:
     """Return the store that an entry or read was applied to, or None if the step did more than
@@ -136,13 +134,13 @@ def _store_before_request(
     return was.store if now and now.store is was.store and seen.request.is_read else None
 
 
-@transition("etcd", source="etcd API: Alarm, LeaseCheckpoint, LeaseKeepAlive", sees=(Executed,))
+@transition("etcd", source="etcd API: Alarm, Auth, Cluster", sees=(Executed,))
 def etcd_admin_state_changes_only_as_requested(
     before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
-    """Alarms, lease checkpoints, users and members change only as the applied request specifies."""
+    """Alarms, users and members change only as the applied request specifies."""
     for seen in observed:
-        old, new = _store_before_request(seen, before, after), seen.store
+        old, new = store_before_request(seen, before, after), seen.store
         if old is None:
             continue
         applied = None if isinstance(seen.result, Refused) else seen.request.request
@@ -156,15 +154,6 @@ def etcd_admin_state_changes_only_as_requested(
                 f"{seen.sentence()}: the active alarms are {[*new.alarms]}; expected "
                 f"{sorted(alarms)}"
             )
-        for number, lease in new.leases.items():
-            wanted = old.leases[number].remaining_ttl if number in old.leases else 0
-            if isinstance(applied, LeaseCheckpoint | LeaseKeepAlive) and applied.id == number:
-                wanted = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
-            if (ttl := lease.remaining_ttl) != wanted:
-                yield (
-                    f"{seen.sentence()}: lease {number} has a checkpointed remaining TTL of {ttl} "
-                    f"s; expected {wanted} s"
-                )
         if new.auth is not old.auth or isinstance(applied, AuthRequest):
             yield from (
                 f"{seen.sentence()}: {w}" for w in find_auth_mismatches(old.auth, applied, new.auth)
@@ -239,7 +228,7 @@ def etcd_rejects_exactly_forbidden_requests(
     This includes the branch of a transaction that is not taken.
     """
     for seen in observed:
-        store, call = _store_before_request(seen, before, after), seen.request
+        store, call = store_before_request(seen, before, after), seen.request
         if store is None or not (store.alarms or store.auth.enabled):
             continue
         expected = (

@@ -256,17 +256,15 @@ def _rounds_to_catch_up(world: EtcdWorld) -> int:
     return rounds_to_serve(world) + world.asked // world.config.stream_capacity
 
 
-@eventually("watch", source="etcd API: a watch delivers every event", within=_rounds_to_catch_up)
-def etcd_watches_catch_up(world: EtcdWorld) -> Iterator[str]:
+@eventually(
+    "watch",
+    source="etcd API: a watch delivers every event",
+    within=_rounds_to_catch_up,
+    ghosts=(watches,),
+)
+def etcd_watches_catch_up(world: EtcdWorld, had: WatchHistory) -> Iterator[str]:
     """Every watch on a running server eventually delivers all of that server's events."""
-    for name, client in world.clients.items():
-        for watch_id in client.watches:
-            found = world.watch_of(name, watch_id)
-            if found is None:
-                continue
-            server, watch = found
-            if watch.stream or watch.sent < server.store.revision:
-                yield (
-                    f"watch {watch_id} of {name} has not caught up with its server's revision "
-                    f"{server.store.revision}"
-                )
+    for (name, watch_id), watch in had.watches.items():
+        found = world.watch_of(name, watch_id)
+        if found and (missed := had.missed(watch, found[0].store.revision)):
+            yield f"watch {watch_id} of {name} has not delivered the events of revision {missed[0]}"

@@ -29,9 +29,6 @@ def raft_follower_acks_only_entries_matching_leader(
     matched = named[-1][0] if all(has_entry(new.log, *each) for each in named) else 0
     safe = max(matched, old.commit)
     for answer in sent_messages(old, new, Type.APP_RESP):
-        is_old = given.type is Type.APP and given.term >= old.term and given.index < old.commit
-        if is_old and (answer.reject or answer.index != old.commit):
-            yield f"does not respond to {given.sentence()} with its commit index {old.commit}"
         if not answer.reject and answer.index > safe:
             yield (
                 f"acknowledges index {answer.index} after {given.sentence()}, but its log is "

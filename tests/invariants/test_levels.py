@@ -5,9 +5,10 @@ from operator import attrgetter
 from types import SimpleNamespace
 
 import pytest
+from attrs import evolve
 
 from tests.paths import ROOT
-from wavetank.extensions import invariants_for
+from wavetank.extensions import invariant_named, invariants_for
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.harm import search_for_harm
 from wavetank.hunts.request import HuntRequest
@@ -31,6 +32,8 @@ from wavetank.runs.run import Run
 from wavetank.stateful.setup import _select_invariants
 from wavetank.support.discovery import subcomponent_of
 from wavetank.traces.machines import machine_check
+from wavetank.traces.record import build_trace
+from wavetank.traces.replay import level_of, replay
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import all_worlds, layer_named
 
@@ -220,3 +223,12 @@ def test_the_listing_marks_anomalies(wavetank):
     is_public = {row["invariant_name"]: row["reads_only_public_state"] for row in rows}
     assert is_public["preemption_respects_pdbs"] and not is_public["leader_is_always_unique"]
     assert "[anomaly R10]" in wavetank("invariants", "anomalies", "--model", "raft").stdout
+
+
+def test_the_trace_of_an_unexcused_anomaly_replays_as_violated():
+    saved = read_trace(next((ROOT / "traces").glob("kube-F7-*")))
+    run = Run(KUBE, saved.config, Checker.of(KUBE, [invariant_named(KUBE, saved.invariant)]))
+    run.follow(saved.actions)
+    trace = build_trace(run, None, "test", 0)
+    assert (trace.defect, level_of(trace), replay(trace).outcome) == ("F7", Level.ANOMALY, "same")
+    assert level_of(evolve(trace, defect=None)) is Level.REFERENCE

@@ -37,6 +37,7 @@ from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import Answered, Asked, MakesRoom, ReconcileBegan
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
@@ -50,6 +51,7 @@ REPLACEMENTS = {
         "kubelet_admission_follows_node_pressure": "reference.kubelet.admission",
         "deployment_rollout_in_progress": "kube.apps.deployments",
         "replicaset_creates_no_surplus_despite_cache_lag": "reference.apps.replica_set_surplus",
+        "etcd_watches_catch_up": "etcd.watches",
         "delete_never_hits_recreated_object": "reference.controllers.writes",
         "preemption_respects_pdbs": "reference.scheduler.preemption",
         "preemption_does_not_cascade": "reference.scheduler.preemption_cascades",
@@ -271,3 +273,12 @@ def preemption_does_not_cascade(so_far: Cascade, seen: MakesRoom) -> Generator[s
     if depth > 1:
         yield f"{seen.sentence()}: pod {seen.pod} is itself the replacement of a preempted pod"
     return so_far
+
+
+def etcd_watches_catch_up(world: EtcdWorld) -> Iterator[str]:
+    """Every watch on a running server has sent all of that server's events."""
+    for name, client in world.clients.items():
+        for watch_id in client.watches:
+            found = world.watch_of(name, watch_id)
+            if found and (found[1].stream or found[1].sent < found[0].store.revision):
+                yield f"watch {watch_id} of {name} has not caught up with its server's revision"

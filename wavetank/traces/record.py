@@ -12,7 +12,7 @@ from wavetank.defects.bank import is_user_defect
 from wavetank.defects.defect import Defect
 from wavetank.extensions import Extension, extensions_needed_by, loaded_extensions
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.invariant import Invariant, Level
 from wavetank.runs.run import Run, state_digests
 from wavetank.traces.objects_read import recording_reads
 from wavetank.traces.trace import Trace
@@ -38,10 +38,12 @@ def build_trace(
 ) -> Trace:
     """Return the trace of a run that has findings. The defect must be injected during the call.
 
-    ``digested``: also compute the state digests, which runs all actions once more.
+    ``digested``: also compute the state digests, which runs all actions once more. The trace of an
+    unexcused anomaly names that anomaly, or a replay would excuse it.
     """
     finding = run.findings[0]
     verdict = "violated" if run.calm is None else run.calm.verdict
+    anomaly = finding.invariant.anomaly if finding.invariant.level is Level.ANOMALY else None
     needed = extensions_needed_by(run.layer.name, finding.invariant, run.actions)
     trace = Trace(
         model=run.layer.name,
@@ -49,7 +51,7 @@ def build_trace(
         actions=tuple(run.actions),
         invariant=finding.invariant.name,
         evidence=finding.evidence,
-        defect=None if defect is None else defect.id,
+        defect=anomaly if defect is None else defect.id,
         verdict=verdict,
         driver=driver,
         seed=seed,

@@ -264,7 +264,7 @@ def _checked_form(trace: Trace) -> Invariant | None:
     if is_checked_elsewhere(trace):
         return None
     try:
-        return invariant_named(layer_named(trace.layer), trace.invariant, trace.defect)
+        return invariant_named(layer_named(trace.layer), trace.invariant, trace.defect or "")
     except BadInput:
         return None
 

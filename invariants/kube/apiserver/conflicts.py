@@ -14,7 +14,6 @@ from wavetank.invariants.invariant import sometimes, transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
 from wavetank.invariants.kube.oracle.public_facts import handled_request_ids, is_request_pending
 from wavetank.invariants.kube.oracle.state import is_not_a_success, stored
-from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.apiserver.requests import Create, Delete, Patch, Update, UpdateStatus
@@ -24,9 +23,6 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import Txn
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
-
-QUOTA_ATTEMPTS = 4
-"""Number of times that quota admission tries to charge a quota before it reports the conflict."""
 
 WritesByRequest = FrozenMap[tuple[str, int], int]
 """A count for each request in flight, by its process and the number of its program."""
@@ -83,19 +79,25 @@ def unconditional_write_never_conflicts(
 ) -> Iterator[str]:
     """A write without a resourceVersion or UID precondition does not fail with 409 Conflict.
 
-    Quota admission may give up after it has lost four races for a ResourceQuota.
+    Quota admission may give up after it has lost a race for a ResourceQuota.
     """
+    for seen, races in unconditional_conflicts(observed, writes):
+        if not races:
+            yield (
+                f"{seen.sentence()}, although the request has no precondition; the API server "
+                "must retry a failed compare-and-swap"
+            )
+
+
+def unconditional_conflicts(
+    observed: tuple[Answered, ...], writes: WritesByRequest
+) -> Iterator[tuple[Answered, int]]:
+    """Yield each conflict of a request without a precondition, and its concurrent quota writes."""
     for seen in observed:
         response = seen.response
-        if response.code != 409 or response.reason != "Conflict" or _has_precondition(seen.request):
-            continue
-        races = max((n for (process, _), n in writes.items() if process == seen.process), default=0)
-        if races < QUOTA_ATTEMPTS:
-            cause = f" after {format_count(races, 'concurrent quota write')}" if races else ""
-            yield (
-                f"{seen.sentence()}{cause}, although the request has no precondition; the API "
-                "server must retry a failed compare-and-swap"
-            )
+        is_conflict = response.code == 409 and response.reason == "Conflict"
+        if is_conflict and not _has_precondition(seen.request):
+            yield seen, max((n for key, n in writes.items() if key[0] == seen.process), default=0)
 
 
 @sometimes(

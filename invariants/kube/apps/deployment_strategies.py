@@ -6,11 +6,18 @@ Source: Kubernetes documentation (Deployments: Strategy).
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.pods import (
+    has_been_ready_for,
+    is_active,
+    is_ready,
+    is_terminal,
+)
+from wavetank.invariants.kube.oracle.public_facts import clock_of
 from wavetank.invariants.kube.oracle.rollouts import is_scaling, rollout_bounds
 from wavetank.invariants.kube.oracle.stale_reads import (
     Replaced,
@@ -50,6 +57,27 @@ def _certain_siblings(write: Write, owner: Deployment) -> list[list[ReplicaSet]]
     """Return the versions of each other ReplicaSet that is the Deployment's in all of them."""
     others = write.others(ReplicaSet.kind)
     return [list(each) for each in others if each.certainly(lambda rs: belongs_to(rs, owner))]
+
+
+def _keeps_available_pods(
+    write: Write, owners: list[Deployment], siblings: list[list[ReplicaSet]], least: int
+) -> bool:
+    """Return whether, by the pods themselves, the write may cost none or leave ``least``."""
+    rs, pods, plane = write.seen.obj, write.others(Pod.kind), write.plane
+    specs = (*owners, rs, *(each for versions in siblings for each in versions))
+    waits = [each.spec.min_ready_seconds for each in specs]
+
+    def is_available(owner: ReplicaSet, seconds: int, now: int, pod: Pod) -> bool:
+        is_own = is_controlled_by(pod, owner) and is_active(pod)
+        return is_own and is_ready(pod) and has_been_ready_for(pod, seconds, now)
+
+    def at_most(owner: ReplicaSet) -> int:
+        test = partial(is_available, owner, min(waits), clock_of(plane, write.seen.by))
+        return sum(each.possibly(test) for each in pods)
+
+    surely = sum(e.certainly(partial(is_available, rs, max(waits), plane.clock)) for e in pods)
+    left = rs.spec.replicas + sum(at_most(versions[0]) for versions in siblings)
+    return bool(surely <= rs.spec.replicas or left >= least)
 
 
 def _may_scale_proportionally(write: Write, owner: Deployment) -> bool:
@@ -121,7 +149,7 @@ def deployment_respects_max_unavailable(
 ) -> Iterator[str]:
     """A Deployment gives up available pods only if replicas - maxUnavailable of them remain.
 
-    Availability is what the ReplicaSets report, which can lag behind their pods (anomaly B8).
+    It may count them itself, or trust the ReplicaSets' status, which can lag (anomaly B8).
     """
     for write in awaited_writes(before, observed, replaced):
         seen, owners = write.seen, write.owners(Deployment.kind)
@@ -132,7 +160,9 @@ def deployment_respects_max_unavailable(
         left = kept + sum(max(rs.status.available_replicas for rs in each) for each in sets)
         left += max(0, seen.before.status.available_replicas - seen.before.spec.replicas)
         least = min(rollout_bounds(each).least for each in owners)
-        if left < least and not any(_may_scale_proportionally(write, each) for each in owners):
+        if left >= least or _keeps_available_pods(write, owners, sets, least):
+            continue
+        if not any(_may_scale_proportionally(write, each) for each in owners):
             yield (
                 f"{seen.sentence()}: scaling it to {kept} leaves Deployment {key_of(owners[0])} "
                 f"with {format_count(left, 'available pod')}, but maxUnavailable requires {least}"

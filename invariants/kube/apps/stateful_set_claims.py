@@ -7,19 +7,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.invariant import transition
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.apps.stateful_set_convergence import pods_owned_by_set
+from wavetank.invariants.kube.oracle.admission import has_quota_on
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import STATEFUL_SET_CONTROLLER
-from wavetank.invariants.kube.oracle.stale_reads import (
-    Replaced,
-    awaited_writes,
-    is_syncing,
-    versions_replaced_during_syncs,
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.stateful_sets import (
+    claim_keys_for,
+    desired_ordinals,
+    ordinal_in,
 )
-from wavetank.invariants.kube.oracle.stateful_sets import claim_keys_for, ordinal_in
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
-from wavetank.model.api.meta import controller_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -28,39 +31,58 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 
 
-@trigger("kube", sees=(ApiEvent,), of=(PersistentVolumeClaim.kind,), only=Only(verbs=("deleted",)))
-def claim_was_deleted_during_a_sync(
-    before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
-    """A claim is deleted during a sync, which may have just created it."""
-    return is_syncing(before, STATEFUL_SET_CONTROLLER) and (seen.key,)
-
-
 @transition(
     "kube",
     source="StatefulSet documentation: Stable Storage",
     sees=(ApiEvent,),
     of=(Pod.kind,),
     only=Only(verbs=("created",), writers=(STATEFUL_SET_CONTROLLER,)),
-    ghosts=(versions_replaced_during_syncs,),
-    unless=claim_was_deleted_during_a_sync,
 )
 def statefulset_creates_pods_with_their_claims(
-    before: ControlPlane,
-    action: Action,
-    after: ControlPlane,
-    observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A StatefulSet's new pod mounts an existing claim of its own for each volumeClaimTemplate."""
-    for write in awaited_writes(before, observed, replaced):
-        seen = write.seen
-        for owner in write.owners(StatefulSet.kind)[:1]:  # the templates are immutable
-            for key in claim_keys_for(owner, ordinal_in(seen.key)):
-                if key not in claim_keys(seen.obj):
-                    yield about(seen.uid, f"{seen.sentence()} without a volume for its claim {key}")
-                elif not any(write.versions(PersistentVolumeClaim.kind, key)):
-                    yield about(key, f"{seen.sentence()}, but its claim {key} does not exist")
+    """A StatefulSet's new pod mounts a claim of its own for each volumeClaimTemplate."""
+    for seen in observed:
+        for owner in before.objects(StatefulSet.kind):  # the templates are immutable
+            if is_controlled_by(seen.obj, owner):
+                for key in claim_keys_for(owner, ordinal_in(seen.key)):
+                    if key not in claim_keys(seen.obj):
+                        yield f"{seen.sentence()} without a volume for its claim {key}"
+
+
+@ghost(
+    "kube",
+    start=lambda plane: frozenset(map(key_of, plane.objects(PersistentVolumeClaim.kind))),
+    sees=(ApiEvent,),
+    of=(PersistentVolumeClaim.kind,),
+    only=Only(verbs=("created",)),
+)
+def claims_ever_stored(
+    keys: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The keys of all claims that have existed in the run."""
+    return keys | {seen.key}
+
+
+@eventually(
+    "kube",
+    source="StatefulSet documentation: Stable Storage",
+    within=rounds_to_converge,
+    needs=runs_controllers(STATEFUL_SET_CONTROLLER),
+    ghosts=(claims_ever_stored,),
+)
+def statefulset_eventually_creates_claims(
+    plane: ControlPlane, stored: frozenset[str]
+) -> Iterator[str]:
+    """A StatefulSet creates the claims that its pods mount, before or after those pods."""
+    for owner in plane.objects(StatefulSet.kind):
+        if is_deleting(owner) or has_quota_on(plane, owner.metadata.namespace, "storage", "claims"):
+            continue
+        pods = pods_owned_by_set(plane, owner)
+        for number in (each for each in desired_ordinals(owner) if each in pods):
+            for key in claim_keys_for(owner, number):
+                if key in claim_keys(pods[number]) and key not in stored:
+                    yield f"claim {key} of pod {key_of(pods[number])} has never been created"
 
 
 @transition(

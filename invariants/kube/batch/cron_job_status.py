@@ -116,7 +116,7 @@ def cronjob_records_last_successful_time(
     replaced: Replaced,
     known: KnownJobs,
 ) -> Iterator[str]:
-    """When a completed Job leaves a CronJob's active list, lastSuccessfulTime accounts for it.
+    """lastSuccessfulTime accounts for a completed Job that is deleted and no longer active.
 
     With concurrencyPolicy=Replace, a Job may complete just as it is being replaced.
     """
@@ -128,7 +128,8 @@ def cronjob_records_last_successful_time(
             job, completed = write.versions(Job.kind, key), known.get(key)
             if all(e and e.status.completion_time and is_controlled_by(e, cron) for e in job.each):
                 completed = min(each.status.completion_time for each in job)
-            if completed and (cron.status.last_successful_time or 0) < completed:
+            is_gone = job.stored is None or is_deleting(job.stored)
+            if is_gone and completed and (cron.status.last_successful_time or 0) < completed:
                 yield (
                     f"{seen.sentence()}: Job {key} completed at {format_time(completed)} and is no "
                     "longer active, but status.lastSuccessfulTime does not record that"
@@ -165,4 +166,21 @@ def cronjob_active_list_drops_finished_and_deleted_jobs(plane: ControlPlane) -> 
                 state = "was deleted" if job is None else "has finished"
                 yield about(
                     key, f"CronJob {key_of(cron)} lists Job {key} as active, but it {state}"
+                )
+
+
+@eventually(
+    "kube",
+    source="API reference: CronJobStatus.lastSuccessfulTime",
+    within=rounds_to_converge,
+    needs=runs_controllers(CRON_JOB_CONTROLLER),
+)
+def cronjob_last_successful_time_converges(plane: ControlPlane) -> Iterator[str]:
+    """A CronJob's lastSuccessfulTime eventually accounts for the completed Jobs that it keeps."""
+    for cron in plane.objects(CronJob.kind):
+        for job in delivered_dependents(plane, CRON_JOB_CONTROLLER, cron, Job.kind) or ():
+            if (cron.status.last_successful_time or 0) < (job.status.completion_time or 0):
+                yield (
+                    f"Job {key_of(job)} has completed, but status.lastSuccessfulTime of CronJob "
+                    f"{key_of(cron)} does not record that"
                 )

@@ -17,10 +17,10 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events
-from wavetank.invariants.kube.oracle.state import no_state
+from wavetank.invariants.kube.oracle.state import is_status_write, no_state
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting
-from wavetank.model.apiserver.requests import Delete, UpdateStatus
+from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -141,7 +141,7 @@ def _written_fields(obj: Any, is_status: bool) -> Any:
 def _with_update(
     writes: UnpromptedWrites, before: ControlPlane, seen: ApiEvent
 ) -> UnpromptedWrites:
-    is_status = isinstance(seen.request, UpdateStatus)
+    is_status = is_status_write(seen)
     subject = f"{'the status of ' if is_status else ''}{seen.kind} {seen.key}"
     earlier = writes.values.get(subject) or (_written_fields(seen.before, is_status),)
     value, loop = _written_fields(seen.obj, is_status), ""

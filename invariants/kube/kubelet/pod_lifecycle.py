@@ -18,11 +18,10 @@ from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND, round
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import clock_of, is_up, last_delivered
-from wavetank.invariants.kube.oracle.state import ApiEvents, machines
+from wavetank.invariants.kube.oracle.state import ApiEvents, is_status_write, machines
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.machines.machine import Sandbox
@@ -63,7 +62,7 @@ def _restarts_containers(plane: ControlPlane, sandbox: Sandbox) -> bool:
     source=f"{POD_LIFECYCLE}, pod lifetime",
     sees=(ApiEvent,),
     of=(Pod.kind,),
-    only=Only(requests=(UpdateStatus,), writers=(KUBELET_PREFIX,)),
+    only=Only(writers=(KUBELET_PREFIX,), where=is_status_write),
 )
 def kubelet_writes_status_only_of_its_own_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents

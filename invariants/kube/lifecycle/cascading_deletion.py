@@ -22,7 +22,7 @@ from wavetank.invariants.kube.oracle.public_facts import has_process, watched_st
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.rows import KINDS
-from wavetank.model.apiserver.requests import Update
+from wavetank.model.apiserver.requests import Delete, Update
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -78,11 +78,13 @@ def gc_updates_only_owner_refs_and_own_finalizers(
     It removes a finalizer only from an object that is being deleted, and undoes no other write.
     """
     for seen in observed:
-        if seen.by not in GARBAGE_COLLECTORS or not isinstance(seen.request, Update):
+        request = seen.request
+        if seen.by not in GARBAGE_COLLECTORS or isinstance(request, Delete) or not seen.before:
             continue
-        if (seen.kind, seen.key) != (seen.request.obj.kind, key_of(seen.request.obj)):
+        written = request.obj if isinstance(request, Update) else seen.obj
+        if (seen.kind, seen.key) != (written.kind, key_of(written)):
             continue
-        old, new = seen.before.metadata, seen.request.obj.metadata
+        old, new = seen.before.metadata, written.metadata
         removable = COLLECTOR_FINALIZERS if is_deleting(seen.before) else ()
         added = set(new.finalizers) - set(old.finalizers)
         for name in sorted(added | set(old.finalizers).difference(new.finalizers, removable)):

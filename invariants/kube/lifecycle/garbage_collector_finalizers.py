@@ -30,7 +30,7 @@ from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Delete, Update
+from wavetank.model.apiserver.requests import Delete
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import CLIENTS, KUBECTL, ControlPlane
@@ -122,7 +122,7 @@ def orphaned_dependents(
         return OrphanedDependents(
             FrozenMap({k: tuple(u for u in uids if u != seen.uid) for k, uids in pairs})
         )
-    if left.owners and seen.by in GARBAGE_COLLECTORS and isinstance(seen.request, Update):
+    if left.owners and seen.by in GARBAGE_COLLECTORS and not isinstance(seen.request, Delete):
         left = _without_forgotten(left, before, seen)
     if seen.uid in left.owners and _restores_an_owner(seen):
         return OrphanedDependents(left.owners.discard(seen.uid))

@@ -39,6 +39,10 @@ def _taints_cordoned_nodes(plane: ControlPlane) -> bool:
     return is_real or has_process(plane, CORDON_TAINT_CONTROLLER)
 
 
+COPIED_LABELS = ("beta.kubernetes.io/os", "beta.kubernetes.io/arch")
+"""The labels that the node lifecycle controller copies from their stable forms."""
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: Taints and Tolerations",
@@ -66,10 +70,9 @@ def node_controllers_change_only_own_taints(
         is_replaced = len({(each.key, each.effect) for each in changed}) < len(changed)
         if len(set(taints)) < len(taints) or (is_replaced and not is_real):
             yield f"{event.sentence()}: this adds a taint that the node already has"
-        if (old.spec.unschedulable, old.metadata.labels) != (
-            new.spec.unschedulable,
-            new.metadata.labels,
-        ):
+        labels = set(old.metadata.labels.items()) ^ set(new.metadata.labels.items())
+        is_relabelled = any(key not in COPIED_LABELS for key, _ in labels)
+        if is_relabelled or old.spec.unschedulable != new.spec.unschedulable:
             yield f"{event.sentence()}: this changes the node's labels or spec.unschedulable"
 
 

@@ -13,10 +13,9 @@ from wavetank.invariants.kube.oracle.containers import container_statuses
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, NODE_LIFECYCLE_CONTROLLER, POD_GC
 from wavetank.invariants.kube.oracle.pod_health import required_readiness_gates
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
+from wavetank.invariants.kube.oracle.state import ApiEvents, is_status_write, updated_objects
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -58,7 +57,7 @@ def status_writers_preserve_foreign_fields(
         for (writer, kind), owned in OWNED_CONDITIONS.items():
             if kind != event.kind or not event.by.startswith(writer):
                 continue
-            if not isinstance(event.request, UpdateStatus):
+            if not is_status_write(event):
                 continue
             for name in sorted(c for c in _changed_conditions(old, new) if not c.endswith(owned)):
                 yield f"{event.sentence()}: this changes another writer's condition {name}"

@@ -36,11 +36,17 @@ def ports_of(each: EndpointSlice) -> set[tuple[Any, ...]]:
     return {(p.name, p.port, p.protocol, p.rest.get("appProtocol")) for p in each.ports}
 
 
-def find_content_errors(service: Service, each: EndpointSlice, pods: list[Pod]) -> Iterator[str]:
-    """Yield where a slice differs from its Service, or from the pods that it lists."""
+def find_content_errors(
+    service: Service, each: EndpointSlice, pods: list[Pod], *, exact: bool = True
+) -> Iterator[str]:
+    """Yield where a slice differs from its Service, or from the pods that it lists.
+
+    Unless ``exact``, it may have further labels.
+    """
     labels = inherited_labels(service) | SLICE_MANAGER | {SERVICE_NAME_LABEL: service.metadata.name}
-    if dict(each.metadata.labels) != labels:
-        yield f"the slice's labels are {dict(each.metadata.labels)}; expected {labels}"
+    actual = dict(each.metadata.labels)
+    if not labels.items() <= actual.items() or (exact and actual != labels):
+        yield f"the slice's labels are {actual}; expected {labels}"
     ports = ports_of(each)
     by_uid = {pod.metadata.uid: pod for pod in pods}
     for endpoint in each.endpoints:
@@ -90,7 +96,7 @@ def endpointslice_ports_and_metadata_converge(
         for each in plane.objects(EndpointSlice.kind):
             if not is_managed_for(each, service):
                 continue
-            errors = list(find_content_errors(service, each, pods))
+            errors = list(find_content_errors(service, each, pods, exact=False))
             if not is_controlled_by(each, service):
                 errors = [f"it is labelled for Service {key_of(service)}, which does not own it"]
             for endpoint in each.endpoints if has_nodes else ():

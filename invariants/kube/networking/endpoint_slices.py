@@ -61,13 +61,14 @@ def endpointslice_endpoints_converge_to_pods(
 ) -> Iterator[str]:
     """A Service's endpoints eventually are exactly its pods, once each, with matching conditions.
 
-    They may be distributed over the slices in any way. Slices of a deleted Service of the same name
-    do not count.
+    They may be distributed over the slices in any way, and some may be empty. Slices of a deleted
+    Service of the same name do not count.
     """
     pods, slices = plane.objects(Pod.kind), plane.objects(EndpointSlice.kind)
     for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
         owned = [s for s in slices if is_controlled_by(s, service) and is_managed_for(s, service)]
-        yield from find_membership_errors(service, owned, pods)
+        listing = [each for each in owned if each.endpoints] or owned[:1]
+        yield from find_membership_errors(service, listing, pods)
 
 
 def find_membership_errors(

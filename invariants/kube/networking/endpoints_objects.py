@@ -54,12 +54,16 @@ def _expected_addresses(service: Service, pods: Iterable[Pod]) -> Iterator[tuple
         yield from ((*place, endpoint_conditions(service, pod)[0], port) for port in ports)
 
 
-def find_errors(service: Service, endpoints: Any, pods: Iterable[Pod]) -> Iterator[str]:
+def find_errors(
+    service: Service, endpoints: Any, pods: Iterable[Pod], *, exact: bool = True
+) -> Iterator[str]:
+    """Yield where the object differs from its Service. Unless ``exact``, other labels are free."""
     key = key_of(service)
     if endpoints is None:
         yield f"Service {key} has no Endpoints object"
         return
-    if dict(endpoints.metadata.labels) != inherited_labels(service) | ENDPOINTS_MANAGER:
+    labels, inherited = dict(endpoints.metadata.labels), inherited_labels(service)
+    if labels != inherited | ENDPOINTS_MANAGER if exact else inherited.items() - labels.items():
         yield f"Endpoints {key} does not have the labels of its Service"
     actual = Counter(_listed_addresses(endpoints))
     expected = Counter(_expected_addresses(service, pods))
@@ -85,7 +89,7 @@ def endpoints_object_converges_to_pods(plane: ControlPlane, asleep: MissedKeys) 
     """
     for service in managed_services(plane, ENDPOINTS_CONTROLLER, asleep):
         endpoints = plane.object("Endpoints", key_of(service))
-        yield from find_errors(service, endpoints, plane.objects(Pod.kind))
+        yield from find_errors(service, endpoints, plane.objects(Pod.kind), exact=False)
     for each in plane.objects("Endpoints"):
         is_managed = ENDPOINTS_MANAGER.items() <= dict(each.metadata.labels).items()
         if (

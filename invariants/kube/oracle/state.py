@@ -13,6 +13,7 @@ from typing import Any
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.meta import controller_of
+from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -87,6 +88,13 @@ def is_terminating_write(seen: ApiEvent) -> bool:
     if seen.obj.metadata.deletion_timestamp is not None:
         return True
     return seen.before is not None and seen.before.metadata.deletion_timestamp is not None
+
+
+def is_status_write(seen: ApiEvent) -> bool:
+    """Return whether the write is a PUT or PATCH of the object's status subresource."""
+    request = seen.request
+    part = getattr(request, "subresource", "") or getattr(request, "path", "").rpartition("/")[2]
+    return seen.verb == "updated" and (isinstance(request, UpdateStatus) or part == "status")
 
 
 def is_not_a_success(seen: object) -> bool:

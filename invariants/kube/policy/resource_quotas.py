@@ -109,6 +109,7 @@ def unused_charges(
     """For each quota, its charges minus the objects created, since its last direct write.
 
     A request that was in flight at that write may have passed admission, and counts as charged.
+    One write may charge several requests that are in flight together.
     """
     if seen.kind != ResourceQuota.kind:
         if seen.verb != "created" or not charges:
@@ -116,12 +117,18 @@ def unused_charges(
         return charges.update(
             {key: charges[key] - 1 for key in _limiting_quotas(charges, before, seen.obj)}
         )
+    others = sum(each is not seen.request for each in requests_in_flight(before))
     if not _is_direct(seen.request):
-        return charges.set(seen.key, charges[seen.key] + 1) if seen.key in charges else charges
+        count = min(1 + others, max(1, _largest_increase(seen)))
+        return charges.set(seen.key, charges[seen.key] + count) if seen.key in charges else charges
     if seen.verb == "deleted" or not _is_enforced(before, seen.obj):
         return charges.discard(seen.key)
-    others = (each for each in requests_in_flight(before) if each is not seen.request)
-    return charges.set(seen.key, sum(1 for _ in others))
+    return charges.set(seen.key, others)
+
+
+def _largest_increase(seen: ApiEvent) -> int:
+    was, now = amounts_of(seen.before or seen.obj, "used"), amounts_of(seen.obj, "used")
+    return max((amount - was.get(name, 0) for name, amount in now.items()), default=0)
 
 
 @transition(

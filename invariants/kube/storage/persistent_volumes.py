@@ -116,7 +116,7 @@ def pv_pvc_binding_is_one_to_one(
         if seen.kind != PersistentVolumeClaim.kind or seen.verb == "deleted":
             continue
         name = seen.obj.spec.rest.get("volumeName")
-        if seen.by == BINDER and _binds(seen):
+        if seen.by == BINDER and seen.obj.status.phase == "Bound":
             yield from _find_binding_errors(
                 seen, after.object(PersistentVolume.kind, name or ""), lost
             )
@@ -131,13 +131,6 @@ def pv_pvc_binding_is_one_to_one(
                     f"PersistentVolumeClaims {seen.key} and {key_of(other)} are both bound to "
                     f"PersistentVolume {name}"
                 )
-
-
-def _binds(seen: ApiEvent) -> bool:
-    """Return whether a write gives a claim its volumeName, or reports it as Bound."""
-    was, now = seen.before or seen.obj, seen.obj
-    is_named = now.spec.rest.get("volumeName") != was.spec.rest.get("volumeName")
-    return is_named or now.status.phase == "Bound"
 
 
 def _find_binding_errors(seen: ApiEvent, volume: Any, lost: LostVolumes) -> Iterator[str]:

@@ -5,8 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.etcd.leases import LeaseHistory, etcd_config_of, lease_times
-from wavetank.invariants.invariant import always
-from wavetank.model.etcd.cluster import EtcdConfig
+from wavetank.invariants.etcd.request_effects import store_before_request
+from wavetank.invariants.invariant import always, transition
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
+from wavetank.model.etcd.lease_requests import LeaseCheckpoint, LeaseKeepAlive
+from wavetank.model.etcd.observed import Executed
+from wavetank.model.etcd.requests import Refused
+from wavetank.model.world import Action
 
 
 @always(
@@ -16,3 +21,24 @@ def etcd_lease_expires_on_time(config: EtcdConfig, timed: LeaseHistory) -> Itera
     """A lease expires on time, and a new leader extends it by at most its last checkpointed TTL."""
     for lease in timed.times.spans:
         yield from timed.times.late(lease)
+
+
+@transition("etcd", source="etcd server/lease: Checkpoint", sees=(Executed,))
+def etcd_lease_checkpoint_changes_only_as_requested(
+    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+) -> Iterator[str]:
+    """A lease's remaining TTL is set by a checkpoint, cleared by a keepalive, and else kept."""
+    for seen in observed:
+        old, new = store_before_request(seen, before, after), seen.store
+        if old is None:
+            continue
+        applied = None if isinstance(seen.result, Refused) else seen.request.request
+        for number, lease in new.leases.items():
+            wanted = old.leases[number].remaining_ttl if number in old.leases else 0
+            if isinstance(applied, LeaseCheckpoint | LeaseKeepAlive) and applied.id == number:
+                wanted = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
+            if (ttl := lease.remaining_ttl) != wanted:
+                yield (
+                    f"{seen.sentence()}: lease {number} has a checkpointed remaining TTL of {ttl} "
+                    f"s; expected {wanted} s"
+                )

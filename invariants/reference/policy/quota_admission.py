@@ -11,6 +11,11 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.kube.apiserver.conflicts import (
+    WritesByRequest,
+    concurrent_quota_writes,
+    unconditional_conflicts,
+)
 from wavetank.invariants.kube.oracle.public_facts import is_in_flight
 from wavetank.invariants.kube.oracle.quotas import (
     OBJECT_COUNTS,
@@ -22,6 +27,7 @@ from wavetank.invariants.kube.oracle.quotas import (
     usage_increase,
 )
 from wavetank.invariants.kube.oracle.state import is_not_a_success, no_state, runs_controllers
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
@@ -224,3 +230,27 @@ def quota_denies_only_requests_over_limit(
             _lacks_required_resources(q, old, obj) for q in quotas
         ):
             yield f"{seen.sentence()}, although it fits every quota ({response.message})"
+
+
+QUOTA_ATTEMPTS = 4
+"""Number of times that quota admission tries to charge a quota before it reports the conflict."""
+
+
+@transition(
+    "kube",
+    source="resourcequota/controller.go: checkQuotas",
+    sees=(Answered,),
+    ghosts=(concurrent_quota_writes,),
+    only=Only(where=is_not_a_success),
+)
+def quota_admission_retries_conflicts(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Answered, ...],
+    writes: WritesByRequest,
+) -> Iterator[str]:
+    """Quota admission reports a conflict only after it has lost four races for a ResourceQuota."""
+    for seen, races in unconditional_conflicts(observed, writes):
+        if 0 < races < QUOTA_ATTEMPTS:
+            yield f"{seen.sentence()} after only {format_count(races, 'concurrent quota write')}"

@@ -1,10 +1,10 @@
-"""A follower's handling of storage acknowledgements (etcd-io/raft, asynchronous writes)."""
+"""A follower's handling of storage acknowledgements and of outdated appends (etcd-io/raft)."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.raft.inputs import input_invariant
+from wavetank.invariants.raft.inputs import input_invariant, sent_messages
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
@@ -21,3 +21,14 @@ def raft_old_term_storage_ack_is_ignored(old: Node, given: Message, new: Node) -
             f"is in term {old.term}, but marks index {given.index} stable on a storage "
             f"acknowledgement from the older term {given.term}"
         )
+
+
+@input_invariant(Type.APP, source="etcd-io/raft raft.go handleAppendEntries")
+def raft_follower_answers_old_append_with_commit_index(
+    old: Node, given: Message, new: Node
+) -> Iterator[str]:
+    """A follower acknowledges its commit index for an append that begins below it."""
+    if given.term >= old.term and given.index < old.commit:
+        for answer in sent_messages(old, new, Type.APP_RESP):
+            if answer.reject or answer.index != old.commit:
+                yield f"does not respond to {given.sentence()} with its commit index {old.commit}"

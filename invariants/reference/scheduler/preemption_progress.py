@@ -26,6 +26,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
 from wavetank.invariants.reference.oracle.scheduling_cycle import MAX_CHECKED_NODES, Attempt
 from wavetank.invariants.reference.scheduler.preemption import can_preemption_help
 from wavetank.invariants.reference.scheduler.requeueing import cached_pod
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -39,6 +40,7 @@ from wavetank.model.client.observed import (
     ReconcileRan,
 )
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
@@ -292,3 +294,34 @@ def pod_nominated_node_name_converges(plane: ControlPlane) -> Iterator[str]:
             reasons = [(each.type, each.status, each.reason) for each in pod.status.conditions]
             if memory.tells and ("PodScheduled", "False", "Unschedulable") not in reasons:
                 yield f"pod {key} is unschedulable, but lacks the condition PodScheduled=False"
+
+
+@transition(
+    "kube",
+    source="schedule_one.go: updatePod",
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(requests=(UpdateStatus,), writers=(SCHEDULER_PROCESS,)),
+)
+def scheduler_updates_status_from_stored_pod(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """The scheduler keeps transition times, and neither nominates nor rejects a bound pod.
+
+    Patches are exempt: upstream's has no precondition, so it may rest on an older version.
+    """
+    for seen in observed:
+        was, now = seen.before.status, seen.obj.status
+        written = {each.type: each for each in now.conditions}
+        for old in was.conditions:
+            new = written.get(old.type)
+            if new is None:
+                yield f"{seen.sentence()}: it removes the condition {old.type}"
+            elif new.status == old.status and new.last_transition_time != old.last_transition_time:
+                yield f"{seen.sentence()}: it resets the lastTransitionTime of {old.type}"
+        if not seen.before.spec.node_name:
+            continue
+        if now.nominated_node_name not in ("", was.nominated_node_name):
+            yield f"{seen.sentence()}: the pod is bound, but gets a nominatedNodeName"
+        if any(e.reason == "Unschedulable" for e in set(now.conditions) - set(was.conditions)):
+            yield f"{seen.sentence()}: the pod is bound, but is marked Unschedulable"

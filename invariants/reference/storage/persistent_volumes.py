@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import history
+from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.claims import (
     DEFAULT_CLASS_ANNOTATION as DEFAULT_CLASS_ANNOTATION,
 )
@@ -24,17 +24,23 @@ from wavetank.invariants.kube.storage.attachments import (
 )
 from wavetank.invariants.kube.storage.persistent_volumes import (
     DOCS,
+    LostVolumes,
     claim_uid_of,
     has_claim,
+    lost_volumes,
     selected_node_of,
 )
+from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Delete, Update
 from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
+from wavetank.model.world import Action
 
 
 @history("kube", source=f"{DOCS}, binding and provisioning", sees=(Asked,), by=(BINDER,))
@@ -140,3 +146,27 @@ def pv_deleted_only_if_unclaimed_with_delete_policy(
         yield f"{seen.sentence()}, although its PersistentVolumeClaim still exists"
     if volume.spec.rest.get("persistentVolumeReclaimPolicy") != "Delete":
         yield f"{seen.sentence()}, although its reclaim policy is not Delete"
+
+
+@transition(
+    "kube",
+    source="pv_controller.go: bind",
+    sees=(ApiEvent,),
+    of=(PersistentVolumeClaim.kind,),
+    only=Only(verbs=("updated",), writers=(BINDER,)),
+    ghosts=(lost_volumes,),
+)
+def binder_reserves_volume_before_naming_it(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    lost: LostVolumes,
+) -> Iterator[str]:
+    """The binder sets a volume's claimRef before it sets the claim's volumeName."""
+    for seen in observed:
+        name = seen.obj.spec.rest.get("volumeName")
+        if name and all(name != each for each, _ in lost):
+            volume = after.object(PersistentVolume.kind, name)
+            if volume is None or claim_uid_of(volume) != seen.uid:
+                yield f"{seen.sentence()}, but the claimRef of volume {name} does not refer to it"

@@ -94,11 +94,6 @@ MUTANTS = {
         daemon_set,
         ("daemon_set.placing", "to_place", "name in pods)", "False)"),
     ),
-    "claim-not-created": (
-        "statefulset_creates_pods_with_their_claims",
-        stateful_set,
-        ("stateful_set.claims", "make_claims", "claims_of(owner, ordinal)", "()"),
-    ),
     "claim-not-mounted": (
         "statefulset_creates_pods_with_their_claims",
         stateful_set,

@@ -196,7 +196,7 @@ MISTAKES: list[tuple[str, str, Any, str, tuple[Action, ...]]] = [
         (Operate(1, "raise NOSPACE for {}", 1), Operate(1, "raise NOSPACE for {}", 2)),
     ),
     (
-        "etcd_admin_state_changes_only_as_requested",
+        "etcd_lease_checkpoint_changes_only_as_requested",
         "leases._noted",
         lambda leases, *_: leases,
         "single member leases",

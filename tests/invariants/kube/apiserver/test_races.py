@@ -148,7 +148,7 @@ DEFECTS = {
     "quota admission does not retry": (
         edit("admission.quota", "within_quota", "range(RETRIES + 1)", "range(1)"),
         (QUOTA_OF_FIVE, *creations("Pod", "ab")),
-        "unconditional_write_never_conflicts",
+        "quota_admission_retries_conflicts",
     ),
     "quota admission ignores the conflict": (
         edit("admission.quota", "within_quota", "if not result.succeeded:", "if False:"),

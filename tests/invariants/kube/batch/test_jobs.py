@@ -12,10 +12,12 @@ from tests.invariants.kube.apiserver.test_updates import PLANE, STEP, event
 from wavetank.invariants.kube.batch.cron_jobs import (
     CRON_JOB_CONTROLLER,
     SCHEDULED_TIME_ANNOTATION,
-    cronjob_creates_one_job_per_scheduled_time,
 )
 from wavetank.invariants.kube.batch.job_status import job_succeeded_and_failed_never_decrease
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
+from wavetank.invariants.reference.batch.cron_job_duplicates import (
+    cronjob_creates_one_job_per_scheduled_time,
+)
 from wavetank.invariants.reference.batch.cron_jobs import cronjob_forbid_prevents_concurrent_jobs
 from wavetank.invariants.reference.batch.job_pods import job_creates_no_surplus_despite_cache_lag
 from wavetank.invariants.reference.batch.job_status import (
