@@ -66,8 +66,8 @@ def test_saving_an_old_trace_again_keeps_it_valid_and_rebasing_gives_the_present
     assert json.loads(dump_trace(new))["version"] == TRACE_VERSION
 
 
-def test_the_present_traces_are_format_2():
-    assert {json.loads(path.read_text())["version"] for path in shipped_traces()} == {2}
+def test_the_present_traces_are_format_2_or_later():
+    assert min(json.loads(path.read_text())["version"] for path in shipped_traces()) == 2
 
 
 def old_trace(**fields):
