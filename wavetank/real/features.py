@@ -49,6 +49,7 @@ FEATURES = (
     Feature("JobTrackingWithFinalizers", 22, 25, "job", "^(Cron)?Job "),
     Feature("MaxUnavailableStatefulSet", 24, 37, _SETS, 'StatefulSet .*"maxUnavailable"'),
     Feature("PodLifecycleSleepAction", 29, 30, _TEMPLATES, '"template".*"sleep": {'),
+    Feature("ReadWriteOncePod", 22, 27, "scheduler|persistentvolume", '"ReadWriteOncePod"'),
     Feature("SidecarContainers", 28, 29, _TEMPLATES, r'"initContainers": \[[^]]*"Always"'),
     Feature("StatefulSetAutoDeletePVC", 23, 27, _SETS, '"when(Deleted|Scaled)": "Delete"'),
     Feature("StatefulSetStartOrdinal", 26, 27, _SETS, '"ordinals": {"start": [1-9]'),

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always
+from wavetank.invariants.kube.oracle.claims import claim_reference
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import machines, stored
@@ -168,6 +169,18 @@ class _StoreView:
         return self.plane.object(kind.kind, key)
 
 
+def _may_outlive_its_claim(plane: ControlPlane, name: str, pods: Iterable[Pod]) -> bool:
+    """Return whether one of the pods may have got this volume through a claim that is now deleted.
+
+    The real controller keeps such a volume until the pod ends. Only an unprotected claim allows it.
+    """
+    keys = {key for pod in pods if not is_terminal(pod) for key in claim_keys(pod)}
+    if not keys or ATTACH_DETACH_CONTROLLER not in plane.config.real_components:
+        return False
+    volume = plane.object(VOLUME, name)
+    return volume is None or claim_reference(volume)[0] in keys
+
+
 def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterator[str]:
     """Yield evidence for volumes that are attached but unneeded, or needed but not attached."""
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
@@ -177,6 +190,8 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
         wanted = by_node.get(name, set())
         in_use = nodes[name].status.rest.get("volumesInUse") or ()
         for volume in sorted(attached - wanted - set(in_use)):
+            if _may_outlive_its_claim(plane, volume, [p for p in pods if p.spec.node_name == name]):
+                continue
             yield (
                 f"volume {volume} is still attached to node {name}, although no pod there needs it"
             )
