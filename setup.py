@@ -15,6 +15,7 @@ setup(
     package_data={
         "": ["py.typed", "*.html", "*.css", "*.js", "*.yaml"],
         "wavetank.compat": ["aliases.txt"],
+        "wavetank.defects": ["confirmations.csv"],
         "wavetank.examples": ["**/*.py", "**/*.yaml"],
         "wavetank.invariants": ["renamed.txt"],
         "wavetank.scenarios": ["seeds/*.jsonl"],

@@ -11,6 +11,7 @@ from cli_reference import ROOT, prose, table, write_pages
 from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, summary_of
 from wavetank.cli.lists import KIND_MEANINGS
 from wavetank.defects.bank import all_defects
+from wavetank.defects.confirmations import describe_confirmation
 from wavetank.defects.defect import Anomaly, Defect
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.proofs import PROVED_PARTS
@@ -68,6 +69,7 @@ def _defect_row(defect: Defect) -> tuple[str, ...]:
         prose(defect.title),
         detected_by,
         prose(defect.source),
+        describe_confirmation(defect),
     )
 
 
@@ -88,7 +90,7 @@ def render_bugs() -> str:
     ]
     for world in all_worlds():
         if rows := [_defect_row(each) for each in defects if each.layer == world.name]:
-            header = ("ID", "Name", "What goes wrong", "Violates", "Source")
+            header = ("ID", "Name", "What goes wrong", "Violates", "Source", "On real binaries")
             parts += [f"## {world.name}\n", table(header, rows)]
     return "\n".join(parts)
 

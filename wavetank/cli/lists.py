@@ -21,6 +21,11 @@ from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_pat
 from wavetank.cli.options import add_extension_option, add_format_option, add_model_option
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wrap_line
 from wavetank.defects.bank import all_defects, defect_named, is_applicable_to
+from wavetank.defects.confirmations import (
+    confirmations_of,
+    describe_confirmation,
+    title_with_confirmation,
+)
 from wavetank.defects.defect import Anomaly, Defect
 from wavetank.explore.bounds import action_labels, default_settings
 from wavetank.extensions import load_extensions
@@ -299,7 +304,7 @@ def list_defects(options: argparse.Namespace) -> int:
         for defect in selected:
             _print_entry(f"{defect.id} {defect.name}", _describe_defect(defect))
     else:
-        _print_columns([(defect.id, defect.layer, defect.title) for defect in selected])
+        _print_columns([(each.id, each.layer, title_with_confirmation(each)) for each in selected])
     return _print_count(len(selected), "defect", options)
 
 
@@ -312,6 +317,9 @@ def _defect_to_json(defect: Defect) -> dict[str, Any]:
         **name_list_keys("breaks", "invariant_names", defect.breaks),
         "what": defect.title,
         "source": defect.source,
+        "confirmations": [
+            {"verdict": each.verdict, "release": each.release} for each in confirmations_of(defect)
+        ],
     }
 
 
@@ -320,6 +328,7 @@ def _describe_defect(defect: Defect) -> dict[str, str]:
     return {
         "": defect.title,
         "kind": "anomaly (the real system behaves this way today)" if is_anomaly else "bug",
+        "status": describe_confirmation(defect),
         "model": defect.layer,
         "violates": ", ".join(defect.breaks),
         "triggered by": "" if defect.faults == "none" else defect.faults,

@@ -13,6 +13,7 @@ from wavetank.cli.operator_process import add_process_options, has_command, repl
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wait_for_enter
 from wavetank.defects.bank import put_back
+from wavetank.defects.confirmations import title_with_confirmation
 from wavetank.defects.defect import Anomaly
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
@@ -171,7 +172,7 @@ def _exit_code(outcome: ReplayResult) -> int:
 def _print_header(trace: Trace) -> None:
     if (defect := defect_of(trace)) is not None:
         label = "Known behavior" if isinstance(defect, Anomaly) else "Injected bug"
-        print_line(f"{label} {defect.id} ({defect.name}): {defect.title}")
+        print_line(f"{label} {defect.id} ({defect.name}): {title_with_confirmation(defect)}")
     for line in format_configuration(trace):
         print_line(line.strip())
 

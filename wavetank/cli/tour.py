@@ -18,6 +18,7 @@ from attrs import define, evolve, field
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import warn_if_unsaved
 from wavetank.cli.terminal import is_verbose, print_detail, print_line, print_result, progress
+from wavetank.defects.confirmations import title_with_confirmation
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.request import HuntRequest
@@ -99,7 +100,8 @@ class _Tour:
         if is_verbose() or not self.stops or not (stop.as_it_should_be or result.interrupted):
             if order.defect is not None:
                 label = describe_defect(order.defect.id)
-                print_line(f"Searching for {label}: {order.defect.title}", style="bold")
+                title = title_with_confirmation(order.defect)
+                print_line(f"Searching for {label}: {title}", style="bold")
             for trace, path in zip(result.traces, kept.paths, strict=True):
                 print_counterexample(trace, path)
             show = print_detail if stop.as_it_should_be else print_line

@@ -25,7 +25,7 @@ from wavetank.model.world import Model
 from wavetank.runs.run import forget_initial_states
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 
-_NON_DEFECT_MODULES = ("bank", "defect", "source_edit")
+_NON_DEFECT_MODULES = ("bank", "confirmations", "defect", "source_edit")
 
 _user_defects: dict[str, tuple[Defect, str]] = {}
 """User-defined defects by id, each with the source location that added it."""

@@ -11,6 +11,7 @@ from itertools import groupby
 from typing import Any
 
 from wavetank.defects.bank import put_back
+from wavetank.defects.confirmations import title_with_confirmation
 from wavetank.defects.defect import Anomaly
 from wavetank.extensions import invariants_for
 from wavetank.invariants.plurals import format_count
@@ -70,7 +71,7 @@ def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
         else {
             "id": defect.id,
             "label": "Known behavior" if isinstance(defect, Anomaly) else "Injected bug",
-            "title": defect.title,
+            "title": title_with_confirmation(defect),
             "source": defect.source,
         },
         "divergence": None if first is None else [first.step, *first.sides()],
