@@ -87,11 +87,13 @@ class Reconciled:
     - ``note``: a short clause that describes the decision, shown in counterexample steps.
     - ``is_rate_limited``: the requeue goes through the work queue's rate limiter, as with
       ``AddRateLimited``. That back-off starts at milliseconds, and takes no simulated time.
+    - ``is_muted``: the timer enqueues nothing. It only marks an instant that a run can advance to.
     """
 
     requeue_after: int | None = None
     note: str = ""
     is_rate_limited: bool = field(default=False, eq=False, repr=False, metadata={"digest": False})
+    is_muted: bool = field(default=False, repr=False, kw_only=True, metadata={"digest": False})
 
 
 Reconciling: TypeAlias = Program[Ask, Any, Reconciled | None]

@@ -30,12 +30,14 @@ def notice(
 
 
 def due(process: Process, now: int) -> Process:
-    """Enqueue the delayed keys that are due on the process's clock."""
+    """Enqueue the delayed keys that are due on the process's clock, unless they are muted."""
     later = process.later
     if not later or later[0][0] > now:
         return process
     keys = tuple(key for when, key in later if when <= now)
-    return evolve(process, queue=enqueue(process.queue, keys), later=later[len(keys) :])
+    queue = enqueue(process.queue, (key for key in keys if key not in process.muted))
+    muted = process.muted.difference(keys) if process.muted else process.muted
+    return evolve(process, queue=queue, later=later[len(keys) :], muted=muted)
 
 
 def crashed(controller: Controller, process: Process) -> Process:

@@ -12,6 +12,8 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable
 from typing import Any, get_args
 
+from attrs import field
+
 from wavetank.model.apiserver.requests import (
     Create,
     Request,
@@ -129,6 +131,7 @@ class Process:
     - ``running``: the waiting programs, each under a number from 0 that it keeps while it runs.
     - ``written``: the writes that it waits to see in its caches, by key.
     - ``candidacy``: its leader election state, or None without leader election.
+    - ``muted``: the keys whose timer in ``later`` enqueues nothing (``Reconciled.is_muted``).
     """
 
     name: ProcessName
@@ -140,6 +143,7 @@ class Process:
     running: FrozenMap[int, Running] = FrozenMap()
     written: Written = NOTHING_WRITTEN
     candidacy: Candidacy | None = None
+    muted: frozenset[Hashable] = field(default=frozenset(), metadata={"digest": False})
 
     def works_on(self, key: Hashable) -> bool:
         """Return whether one of its workers is reconciling this key."""
@@ -413,8 +417,11 @@ def _finish(
 ) -> tuple[Process, ReconcileRan]:
     """Finish a program and requeue its key as its result specifies."""
     result = result or _DONE
-    ran = ReconcileRan(process.name, key, result.note, result.requeue_after, result.is_rate_limited)
     again = result.requeue_after
+    requeue = None if result.is_muted else again
+    ran = ReconcileRan(process.name, key, result.note, requeue, result.is_rate_limited)
+    if result.is_muted != (key in process.muted):
+        process = evolve(process, muted=process.muted ^ {key})
     if again is None:
         return process, ran
     if again <= 0:

@@ -2,7 +2,8 @@
 
 Each action's class, guard and step function are defined here. All clocks advance together. Timers
 that are due add their keys to the work queues, but no reconcile runs yet. All timers are in
-``Process.later``: heartbeats, grace periods, expectations and retries.
+``Process.later``: heartbeats, grace periods, retries, and the expiry of expectations, which adds no
+key.
 """
 
 from __future__ import annotations

@@ -3,7 +3,9 @@
 Models ``ControllerExpectations`` (pkg/controller/controller_utils.go) and ``slowStartBatch``. A
 controller counts pods in its cache, which may not yet reflect its latest requests. It therefore
 records the creations and deletions it expects, and does not create or delete an owner's pods until
-the cache has caught up or five minutes have passed.
+the cache has caught up or five minutes have passed. Nothing requeues the owner when they have, so
+only a later event ends the wait (anomaly B16). The informers' resync, after 12 to 24 hours, is not
+modelled.
 
 Expectations are keyed by the owner's UID, so a recreated owner of the same name starts with none
 (kubernetes/kubernetes#69376). They are held in memory and lost on restart.
@@ -20,7 +22,7 @@ from wavetank.model.annotated import SORT
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Response
-from wavetank.model.client.asks import Ask, Recall, Remember
+from wavetank.model.client.asks import Ask, Recall, Reconciled, Remember
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -64,6 +66,21 @@ Memory = FrozenMap[str, Expectations]
 def may_sync_pods(expected: Expectations | None, now: int) -> bool:
     """Return whether pods may be created or deleted: expectations are absent, met or expired."""
     return expected is None or expected.fulfilled or now - expected.since > EXPECTATIONS_TTL
+
+
+def with_expiry(result: Reconciled, seconds: int | None) -> Reconciled:
+    """Unless the result requeues its key, mark when unmet expectations will have expired.
+
+    The timer is muted, as upstream has none. It lets a run advance to that instant.
+    """
+    if result.requeue_after is not None or seconds is None:
+        return result
+    return evolve(result, requeue_after=seconds, is_muted=True)
+
+
+def expiry_in(memory: Memory, uid: str) -> int | None:
+    """Return the most seconds until the owner's expectations expire, or None if they are met."""
+    return None if uid not in memory or memory[uid].fulfilled else EXPECTATIONS_TTL + 1
 
 
 def create_pods(
@@ -136,12 +153,12 @@ def _lowered(memory: Memory, uid: str, creations: int = 0, deleted: Pod | None =
 
 def observe(memory: Memory, event: WatchEvent) -> Memory:
     """Lower expectations when a pod is added or starts terminating; drop those of a deleted
-    owner.
+    owner. A pod that is already terminating when it is added counts only as deleted (``addPod``).
     """
     obj, gone = event.obj, gone_by(event)
     if event.kind != Pod.kind:
         return memory.discard(gone.metadata.uid) if gone else memory
-    if event.type == "ADDED":
+    if event.type == "ADDED" and not is_deleting(obj):
         memory = _lowered(memory, owner_uid(obj), 1)
     if gone:
         memory = _lowered(memory, owner_uid(gone), deleted=gone)

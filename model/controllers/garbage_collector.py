@@ -183,9 +183,24 @@ def reconcile(view: View, item: Dependent) -> Reconciling:
         if any(waits_for_dependents(each.obj) for each in dependents):
             non_blocking = tuple(evolve(owner, block_owner_deletion=False) for owner in owners)
             if non_blocking != owners:  # break a possible ownership cycle
-                return (yield from _with_owners(entry, non_blocking))
+                return (yield from _unblock(entry, non_blocking))
         policy = "Foreground"
     return (yield from _delete(entry, policy))
+
+
+def _unblock(entry: Cached, owners: tuple[OwnerReference, ...]) -> Reconciling:
+    """Write the non-blocking references, even if the object's foreground deletion has just begun.
+
+    Upstream patches the live object. A retry would not, since it then waits for its dependents.
+    """
+    failed = yield from _with_owners(entry, owners)
+    if failed is not None:
+        live: Response = yield Get(entry.obj.kind, key_of(entry.obj))
+        if live.ok and waits_for_dependents(live.obj):
+            was, now = entry.obj.metadata, live.obj.metadata
+            if (now.uid, now.owner_references) == (was.uid, was.owner_references):
+                return (yield from _with_owners(Cached(live.obj, live.resource_version), owners))
+    return failed
 
 
 def _delete(entry: Cached, policy: str) -> Reconciling:
@@ -275,17 +290,15 @@ def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
     """Yield the objects to enqueue for an event.
 
     These are the object itself, its dependents if it is deleted or waits for them, and any owners
-    that wait for it.
+    that wait for it. If a relist replaces the object with another of its name, upstream keeps the
+    old one in its graph (``processGraphChanges``), so its dependents are not enqueued (anomaly I7).
     """
     obj, old = event.obj, event.old
     is_deleted = event.type == "DELETED"
     if not is_deleted and _has_work(view, obj):
         yield Dependent(event.kind, event.key)
-    uids = [obj.metadata.uid] if is_deleted or waits_for_dependents(obj) else []
-    if old is not None and old.metadata.uid != obj.metadata.uid:
-        uids.append(old.metadata.uid)
-    for uid in uids:
-        for each in dependents_of(view, uid):
+    if is_deleted or waits_for_dependents(obj):
+        for each in dependents_of(view, obj.metadata.uid):
             yield Dependent(each.obj.kind, key_of(each.obj))
     for version in (obj, old):
         for owner in () if version is None else version.metadata.owner_references:

@@ -32,8 +32,10 @@ from wavetank.model.controllers.expectations import (
     Memory,
     create_pods,
     delete_pods,
+    expiry_in,
     may_sync_pods,
     observe,
+    with_expiry,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -111,10 +113,11 @@ def _sync(
         return again_after(failed)
     memory = yield Recall()
     wait = available_in(active, rs.spec.min_ready_seconds, view.now)
-    wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
-    return Reconciled(
-        wait, note=f"its cache showed {len(active)} of {rs.spec.replicas} desired pods"
-    )
+    expiry = expiry_in(memory, uid)
+    if expiry is None:  # an idle resync, which upstream lacks; stored traces have its timer
+        wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
+    note = f"its cache showed {len(active)} of {rs.spec.replicas} desired pods"
+    return with_expiry(Reconciled(wait, note), expiry)
 
 
 def _conditions(

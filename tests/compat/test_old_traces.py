@@ -43,7 +43,17 @@ def test_every_shipped_trace_opens():
     assert named_alike == 154  # as in c07ea808, which had kept seven names from earlier commits
 
 
-@pytest.mark.parametrize("path", REPLAYED, ids=label)
+CORRECTED = [only(release, "kube-B2-*") for release in RELEASES]
+"""These relied on a requeue at the expiry of expectations, which Kubernetes does not have."""
+
+
+@pytest.mark.parametrize("path", CORRECTED, ids=label)
+def test_a_trace_of_a_corrected_model_error_names_the_impossible_step(path):
+    outcome = replay(read_trace(path))
+    assert (outcome.outcome, outcome.step) == ("not_enabled", 4)
+
+
+@pytest.mark.parametrize("path", [each for each in REPLAYED if each not in CORRECTED], ids=label)
 def test_a_trace_reproduces_its_violation_without_drift(path):
     outcome = replay(read_trace(path))
     assert (outcome.outcome, outcome.drifted) == ("same", None), outcome.why

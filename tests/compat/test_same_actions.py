@@ -4,6 +4,10 @@ import pytest
 
 from tests.compat.fixtures import EXHAUSTIVE, SECOND, frozen
 from tests.compat.observe import hunted_actions
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+
+OLD_REQUEUE = SourceEdit("wavetank.model.client.life", "due", " if key not in process.muted", "")
+"""That release requeued an owner when its expectations expired, which enabled other actions."""
 
 
 def is_quick(world, driver, seed, steps, defect=None):
@@ -21,4 +25,6 @@ def is_quick(world, driver, seed, steps, defect=None):
     ids=lambda row: "-".join(map(str, row["hunt"].values())),
 )
 def test_a_seed_makes_the_same_actions(old):
-    assert hunted_actions(**old["hunt"]) == {"actions": old["actions"], "digest": old["digest"]}
+    with apply_edits([OLD_REQUEUE]):
+        found = hunted_actions(**old["hunt"])
+    assert found == {"actions": old["actions"], "digest": old["digest"]}

@@ -35,6 +35,7 @@ from wavetank.invariants.kube.oracle.stale_reads import (
     pod_deletion_request_was_delayed,
     versions_replaced_during_syncs,
 )
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
 from wavetank.model.api.controller_revision import ControllerRevision
@@ -240,6 +241,7 @@ def daemon_sets_unsynced_since_node_deletion(
     within=lambda plane: rounds_to_converge(plane) + SCHEDULER_RETRY_ROUNDS,
     needs=_RUNS,
     ghosts=(missed_wakeups, daemon_sets_unsynced_since_node_deletion),
+    unless=expected_pod_was_never_observed,
 )
 def daemonset_deletes_unscheduled_pods_of_deleted_nodes(
     plane: ControlPlane, asleep: MissedKeys, unsynced: MissedKeys

@@ -30,6 +30,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_terminal,
 )
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import (
     runs_controllers,
 )
@@ -88,6 +89,8 @@ def nodes_with_replaced_daemon_pods(
     within=rounds_to_converge,
     needs=runs_controllers(DAEMON_SET_CONTROLLER, SCHEDULER_PROCESS),
     ghosts=(missed_wakeups, nodes_with_replaced_daemon_pods),
+    anomaly="B16",
+    unless=expected_pod_was_never_observed,
 )
 def daemonset_converges_to_one_pod_per_node(
     plane: ControlPlane, asleep: MissedKeys = frozenset(), replaced: frozenset[str] = frozenset()

@@ -27,6 +27,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     is_scaling_forever,
     owned_replica_sets,
 )
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
@@ -45,6 +46,7 @@ from wavetank.model.cluster.observed import ApiEvent
     within=rounds_to_converge,
     needs=runs_controllers(DEPLOYMENT_CONTROLLER, REPLICA_SET_CONTROLLER, SCHEDULER_PROCESS),
     ghosts=(missed_wakeups,),
+    unless=expected_pod_was_never_observed,
 )
 def deployment_rollout_completes(
     plane: ControlPlane, asleep: MissedKeys = frozenset()

@@ -16,7 +16,9 @@ from wavetank.invariants.kube.oracle.ownership import has_controller_uid
 from wavetank.invariants.kube.oracle.pods import (
     is_active,
 )
-from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.public_facts import clock_of
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
+from wavetank.invariants.kube.oracle.state import has_real_components, runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
@@ -34,6 +36,8 @@ from wavetank.model.world import Action
     within=rounds_to_converge,
     needs=runs_controllers(REPLICA_SET_CONTROLLER),
     ghosts=(missed_wakeups,),
+    anomaly="B16",
+    unless=expected_pod_was_never_observed,
 )
 def replicaset_converges_to_desired_replicas(
     plane: ControlPlane, asleep: MissedKeys = frozenset()
@@ -49,9 +53,10 @@ def replicaset_converges_to_desired_replicas(
         owned = [pod for pod in pods if is_active(pod) and has_controller_uid(pod, rs.metadata.uid)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)
         if len(owned) > rs.spec.replicas or (len(owned) < rs.spec.replicas and may_grow):
-            yield (
+            yield about(
+                rs.metadata.uid,
                 f"ReplicaSet {key_of(rs)} has {format_count(len(owned), 'active pod')}, but "
-                f"spec.replicas={rs.spec.replicas}"
+                f"spec.replicas={rs.spec.replicas}",
             )
 
 
@@ -85,4 +90,36 @@ def replicaset_never_deletes_orphaned_pod(
                 seen.uid,
                 f"{seen.by} deletes pod {seen.key}, which has been orphaned and no longer belongs "
                 "to the ReplicaSet",
+            )
+
+
+@transition(
+    "kube",
+    source="replica_set.go: reportSortingDeletionAgeRatioMetric",
+    sees=(ApiEvent,),
+    only=Only(requests=(Delete,)),
+    anomaly="B17",
+    needs=lambda plane: not has_real_components(plane),
+)
+def replicaset_scale_down_has_nonzero_pod_age(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """When a ReplicaSet chooses a ready pod to delete, its youngest ready pod has a nonzero age.
+
+    The real controller divides by that age in milliseconds. Ages in the model are whole seconds,
+    so most of its runs violate this where a real cluster would not. A real controller is judged by
+    whether it crashes.
+    """
+    for seen in filter(is_scale_down_deletion, observed):
+        pod = seen.before or seen.obj
+        owner = controller_of(pod)
+        if owner is None or not pod.status.ready:
+            continue
+        rs = before.object("ReplicaSet", f"{pod.metadata.namespace}/{owner.name}")
+        pods = (each for each in before.objects(Pod.kind) if has_controller_uid(each, owner.uid))
+        created = [e.metadata.creation_timestamp for e in pods if is_active(e) and e.status.ready]
+        if rs and rs.spec.replicas and max(created, default=None) == clock_of(before, seen.by):
+            yield (
+                f"{seen.by} deletes the ready pod {seen.key} while the youngest ready pod of "
+                f"ReplicaSet {key_of(rs)} has an age of zero; the real controller divides by it"
             )

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.jobs import (
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -38,7 +39,12 @@ def _rounds_to_fail(plane: ControlPlane) -> int:
     return rounds
 
 
-@eventually("kube", source=f"{JOB_DOCS}, backoff limit, deadline", within=_rounds_to_fail)
+@eventually(
+    "kube",
+    source=f"{JOB_DOCS}, backoff limit, deadline",
+    within=_rounds_to_fail,
+    unless=expected_pod_was_never_observed,
+)
 def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]:
     """A Job eventually fails if its pods always fail or it exceeds activeDeadlineSeconds.
 

@@ -29,6 +29,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 )
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.public_facts import has_process
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.kube.oracle.volumes import is_claim_unavailable
 from wavetank.model.api.batch import Job
@@ -45,6 +46,7 @@ from wavetank.model.machines.container import EXIT_CODES
     source="job_controller.go: syncOrphanPod; Suspending a Job",
     ghosts=(jobs_replaced_during_relist,),
     within=rounds_to_converge,
+    unless=expected_pod_was_never_observed,
 )
 def job_leaves_no_finalizers_or_expired_jobs(
     plane: ControlPlane, replaced: frozenset[str] = frozenset()
@@ -91,7 +93,13 @@ def _rounds_to_complete(plane: ControlPlane) -> int:
     return 150 + 3 * max(batches, default=0)
 
 
-@eventually("kube", source=f"{JOB_DOCS}", within=_rounds_to_complete)
+@eventually(
+    "kube",
+    source=f"{JOB_DOCS}",
+    within=_rounds_to_complete,
+    anomaly="B16",
+    unless=expected_pod_was_never_observed,
+)
 def job_finishes_when_containers_succeed(plane: ControlPlane) -> Iterator[str]:
     """A Job whose containers succeed eventually finishes, and its pods lose the tracking
     finalizer.

@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.public_facts import watched_streams
+from wavetank.invariants.kube.oracle.stalls import owner_was_replaced_during_relist
 from wavetank.invariants.kube.oracle.state import (
     all_objects,
     is_terminating_write,
@@ -111,7 +112,11 @@ def gc_keeps_references_to_live_owners(
 
 
 @eventually(
-    "kube", source="Kubernetes documentation: Garbage Collection", within=rounds_to_converge
+    "kube",
+    source="Kubernetes documentation: Garbage Collection",
+    within=rounds_to_converge,
+    anomaly="I7",
+    unless=owner_was_replaced_during_relist,
 )
 def gc_eventually_deletes_objects_of_deleted_owners(plane: ControlPlane) -> Iterator[str]:
     """An object whose owners are all gone is eventually deleted.

@@ -36,7 +36,8 @@ from wavetank.invariants.kube.oracle.public_facts import (
     started_processes,
     watches,
 )
-from wavetank.invariants.kube.oracle.state import was_fault_injected
+from wavetank.invariants.kube.oracle.stalls import replaced_uids
+from wavetank.invariants.kube.oracle.state import all_objects, was_fault_injected
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -67,7 +68,7 @@ _PRIMARY_KINDS = {
     "kube",
     start=lambda plane: MissedKeys(),
     sees=(ApiEvent, Notified),
-    by=tuple(_PRIMARY_KINDS),
+    by=(*_PRIMARY_KINDS, *GARBAGE_COLLECTORS),
 )
 def missed_wakeups(
     keys: MissedKeys,
@@ -88,6 +89,8 @@ def missed_wakeups(
         ):
             return keys
         return _with_restored_owners(keys, after, seen).union(_lost_before_observed(after, seen))
+    if seen.process in GARBAGE_COLLECTORS:
+        return keys.union(_dependents_of_replaced_owners(after, seen))
     for event in seen.events:
         if keys:
             keys = keys.difference(
@@ -136,6 +139,16 @@ def _with_restored_owners(keys: MissedKeys, plane: ControlPlane, seen: ApiEvent)
     return keys
 
 
+def _dependents_of_replaced_owners(
+    plane: ControlPlane, seen: Notified
+) -> Iterator[tuple[str, str]]:
+    """Yield the dependents of each owner whose deletion a relist hid (anomaly I7)."""
+    for uid in replaced_uids(seen):
+        for obj in all_objects(plane):
+            if any(each.uid == uid for each in obj.metadata.owner_references):
+                yield seen.process, f"{obj.kind} {key_of(obj)}"
+
+
 def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield the key for an object without an owner that is deleted before its controller saw it."""
     namespace = seen.obj.metadata.namespace
@@ -166,8 +179,8 @@ _WITHOUT_EXPECTATIONS = (DEPLOYMENT_CONTROLLER, STATEFUL_SET_CONTROLLER)
 def _lost_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield an owner whose dependent is deleted or released before its cache showed it as owned.
 
-    A relist then reports nothing, or an object that the owner never had. If the controller expects
-    a creation, the expiry of that expectation triggers a sync. Nothing does for an adoption.
+    A relist then reports nothing, or an object that the owner never had. For a controller that
+    expects a creation, see ``stalls.py``.
     """
     owner = controller_of(seen.before or seen.obj)
     controller = owner and _ADOPTERS.get((owner.kind, seen.kind))

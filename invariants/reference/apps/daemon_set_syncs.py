@@ -394,8 +394,6 @@ def daemonset_sync_creates_and_deletes_all_due_pods(
     if sync is None:
         return
     if _has_pending_expectations(sync.memory, sync):
-        if not sync.answers and not 0 < (seen.requeue_after or 0) <= EXPECTATIONS_TIMEOUT + 1:
-            yield f"{seen.sentence()}, but sets no timer for the expiry of its expectations"
         return
     if sync.owner.metadata.uid in overtaken and _has_written_only_revisions(sync):
         return

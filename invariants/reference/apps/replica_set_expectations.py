@@ -215,7 +215,10 @@ def replicaset_lowers_expectations_once_per_creation(
     was, now = (plane.processes[name].memory or {} for plane in (before, after))
     match observed:
         case [Notified(events=[event])] if event.kind == Pod.kind:
-            uid, due = _controller_uid(event.obj), int(event.type == "ADDED")
+            uid, due = (
+                _controller_uid(event.obj),
+                int(event.type == "ADDED" and not is_deleting(event.obj)),
+            )
         case [Answered(request=Create() as made) as answered, Asked(request=Create())]:
             uid, due = _controller_uid(made.obj), int(not answered.response.ok)
         case [Notified(events=[event])] if event.type == "DELETED":
@@ -334,11 +337,9 @@ def _deletion_updates(
 def replicaset_live_reads_and_requeues_are_justified(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
-    """The controller reads a ReplicaSet live only to adopt, and requeues it while it expects
-    pods.
+    """The controller reads a ReplicaSet live only to adopt, and does not requeue it for the expiry
+    of its expectations.
     """
-    name = observed[0].process
-    process = after.processes[name]
     match observed:
         case [*_, Asked(request=Get()) as asked]:
             if all(map(_controller_uid, asked.view.list(Pod))):
@@ -346,15 +347,14 @@ def replicaset_live_reads_and_requeues_are_justified(
                     f"{asked.sentence()}, but this live read is unnecessary: its cache has no "
                     "orphan pod to adopt"
                 )
-        case [*_, ReconcileRan(requeue_after=None) as ran] if ran.note.endswith("pods"):
-            rs = after.informers[ReplicaSet.kind][name].objects.get(str(ran.key))
-            expected = (
-                rs and ran.key not in process.queue and process.memory.get(rs.obj.metadata.uid)
-            )
-            if expected and (expected.creations > 0 or expected.deletions):
+        case [*_, ReconcileRan() as ran] if ran.requeue_after == EXPECTATIONS_TIMEOUT + 1:
+            rs = after.informers[ReplicaSet.kind][ran.process].objects.get(str(ran.key))
+            expected = rs and after.processes[ran.process].memory.get(rs.obj.metadata.uid)
+            is_pending = expected and (expected.creations > 0 or expected.deletions)
+            if rs and is_pending and not rs.obj.spec.min_ready_seconds:
                 yield (
-                    f"{ran.sentence()}, but does not requeue the ReplicaSet; if the watch misses "
-                    "the expected pod events, it is never reconciled again"
+                    f"{ran.sentence()}, and requeues the ReplicaSet for the expiry of its "
+                    "expectations; Kubernetes has no such timer"
                 )
 
 

@@ -11,9 +11,10 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Excused, Fired, trigger
+from wavetank.invariants.triggers import Excused, Fired, about, trigger
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create
@@ -93,6 +94,7 @@ def controller_relisted_pods(before: ControlPlane, seen: Notified, after: Contro
     source="controller_utils.go: ControllerExpectations",
     within=CATCH_UP_ROUNDS,
     ghosts=(may_miss_a_pod, controller_relisted_pods),
+    unless=expected_pod_was_never_observed,
 )
 def controller_expectations_eventually_clear(
     plane: ControlPlane, missed: MissedPods, relisted: Excused = False
@@ -117,4 +119,4 @@ def controller_expectations_eventually_clear(
                     f"{format_count(expected.creations, 'pod creation')} and "
                     f"{format_count(len(gone), 'pod deletion')} for owner {uid}"
                 )
-                yield f"{name} still expects {waits}, although its cache is up to date"
+                yield about(uid, f"{name} still expects {waits}, although its cache is up to date")

@@ -73,7 +73,8 @@ def gc_keeps_orphan_finalizer_until_dependents_updated(
         return refused if is_done else refused | {seen.process}
     item: Any = seen.key
     obj = seen.request.obj
-    if seen.process in refused and (obj.kind, key_of(obj)) == (item.kind, item.key):
+    is_own = (obj.kind, key_of(obj)) == (item.kind, item.key)
+    if seen.process in refused and is_own and "foregroundDeletion" not in obj.metadata.finalizers:
         yield (
             f"{seen.sentence()} to remove the orphan finalizer, although it failed to remove a "
             "dependent's ownerReference"

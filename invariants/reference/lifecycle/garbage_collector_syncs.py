@@ -142,8 +142,9 @@ def _has_cached_live_owner(plane: ControlPlane, name: ProcessName, obj: Any, own
 def gc_enqueues_dependents_of_deleted_owner(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
 ) -> Iterator[str]:
-    """The collector enqueues an object whose owner is deleted or recreated, and none with live
-    owners.
+    """The collector enqueues an object whose owner is deleted, and none with live owners.
+
+    A relist can hide the deletion of an owner that was recreated (anomaly I7).
     """
     for notification in observed if after.config.rare_wishes else ():
         name = notification.process
@@ -152,8 +153,7 @@ def gc_enqueues_dependents_of_deleted_owner(
         old_queue, new_queue = (
             set(map(str, each.processes[name].queue)) for each in (before, after)
         )
-        lost = {e.old.metadata.uid for e in notification.events if e.old}
-        lost -= {e.obj.metadata.uid for e in notification.events if e.type != "DELETED"}
+        lost = {e.obj.metadata.uid for e in notification.events if e.type == "DELETED"}
         for stream, informers in after.informers.items() if lost or new_queue != old_queue else ():
             for key, each in informers[name].objects.items() if name in informers else ():
                 obj, item = each.obj, f"{stream} {key}"

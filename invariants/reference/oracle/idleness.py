@@ -11,15 +11,19 @@ from wavetank.model.scheduler.scheduler import SCHEDULER
 
 
 def _has_pending_requeue(plane: ControlPlane, process: Process) -> bool:
-    """Return whether the process has scheduled a sync.
+    """Return whether the process has scheduled a sync, or has unmet expectations.
 
     The timeout of expectations that have since been fulfilled does not count.
     """
     if process.name == SCHEDULER.name:  # the periodic flush does not count
         return any(each.is_error for each in process.memory.failed.values())
+    memory: Any = process.memory
+    if process.name in ("replicaset-controller", "daemonset-controller", "job-controller") and any(
+        not getattr(each, "fulfilled", True) for each in memory.values()
+    ):
+        return True
     if process.name not in ("replicaset-controller", "daemonset-controller"):
         return bool(process.later)
-    memory: Any = process.memory
     waits = not all(getattr(each, "fulfilled", False) for each in memory.values())
     # it is waiting to observe its own write
     waits = waits or any(key in process.written for _, key in process.later)

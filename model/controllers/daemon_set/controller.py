@@ -33,12 +33,13 @@ from wavetank.model.controllers.daemon_set.nodes import new_pod, node_for, shoul
 from wavetank.model.controllers.daemon_set.placing import Plan, by_node, to_place, to_update
 from wavetank.model.controllers.daemon_set.status import status_of
 from wavetank.model.controllers.expectations import (
-    EXPECTATIONS_TTL,
     Expectations,
     create_pods,
     delete_pods,
+    expiry_in,
     may_sync_pods,
     observe,
+    with_expiry,
 )
 from wavetank.model.controllers.revisions import HASH, Versions, forget_old, versions_of
 from wavetank.model.evolve import evolve
@@ -113,12 +114,10 @@ def reconcile(view: View, key: str) -> Reconciling:
         return again_after(failed)
     until_available = available_in(claimed, owner.spec.min_ready_seconds, view.now)
     waits = [each for each in (wait, until_available) if each]
-    memory: Memory = yield Recall()
-    if not memory.get(owner.metadata.uid, Expectations()).fulfilled:
-        waits.append(EXPECTATIONS_TTL + 1)  # expectations expire without any event
+    expiry = expiry_in((yield Recall()), owner.metadata.uid)
     wanted = status.desired_number_scheduled
     note = f"scheduled on {status.current_number_scheduled} of {wanted} nodes"
-    return Reconciled(min(waits, default=None), note)
+    return with_expiry(Reconciled(min(waits, default=None), note), expiry)
 
 
 def _may_sync(owner: DaemonSet, now: int) -> Program[Ask, Any, bool]:

@@ -34,7 +34,7 @@ from wavetank.model.client.asks import (
 from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
-from wavetank.model.controllers.expectations import may_sync_pods, owner_uid
+from wavetank.model.controllers.expectations import may_sync_pods, owner_uid, with_expiry
 from wavetank.model.controllers.job.failures import (
     back_off,
     counts,
@@ -146,8 +146,9 @@ def sync(
     result = yield from work(view, job)
     if result.requeue_after == 0:
         return result
-    waits = result.requeue_after, seconds_left(job, view.now), (yield from patience(uid, view.now))
-    return evolve(result, requeue_after=min(filter(None, waits), default=None))
+    waits = [seconds_left(job, view.now), result.requeue_after]
+    result = evolve(result, requeue_after=min(filter(None, waits), default=None))
+    return with_expiry(result, (yield from patience(uid, view.now)))
 
 
 def bring_further(

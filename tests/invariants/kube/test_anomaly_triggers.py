@@ -123,7 +123,8 @@ def test_a_fault_without_the_trigger_is_reported(anomaly):
 @pytest.mark.parametrize("layer", [KUBE, NETWORK])
 def test_every_anomaly_has_a_trigger(layer):
     declared = invariants_for(layer, None)
-    assert [each.name for each in declared if each.anomaly and each.unless is None] == []
+    # B17 needs a clock with milliseconds, so it is checked only in its own hunt.
+    assert [each.anomaly for each in declared if each.anomaly and each.unless is None] == ["B17"]
 
 
 def anomaly_traces():
@@ -141,7 +142,9 @@ def anomaly_traces():
 def test_an_anomaly_is_reported_only_in_its_own_hunt(path):
     model, anomaly, name, _ = path.name.split("-")
     layer, trace = {"kube": KUBE, "network": NETWORK}[model], read_trace(path)
-    for hunt in (anomaly, ""):
+    if anomaly == "B17":
+        assert name not in [each.name for each in invariants_for(layer, "")]
+    for hunt in (anomaly,) if anomaly == "B17" else (anomaly, ""):
         run = Run(layer, trace.config, Checker.of(layer, [invariant_named(layer, name, hunt)]))
         run.follow(trace.actions)
         if not run.findings:

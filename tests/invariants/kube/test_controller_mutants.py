@@ -38,9 +38,9 @@ def gives(value):
     return lambda right: lambda *_, **__: value
 
 
-def never_again(right):
+def unmuted(right):
     def sync(*given, **more):
-        return evolve((yield from right(*given, **more)), requeue_after=None)
+        return evolve((yield from right(*given, **more)), is_muted=False)
 
     return sync
 
@@ -138,7 +138,7 @@ MISTAKES = {
     "replicaset_live_reads_and_requeues_are_justified": (
         "named_ports",
         "controllers.replica_set._sync",
-        never_again,
+        unmuted,
         Scale("default/web", 5),
     ),
     "replicaset_drops_expectations_of_skipped_creates": (

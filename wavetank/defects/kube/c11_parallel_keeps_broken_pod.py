@@ -16,8 +16,9 @@ _SPEC = StatefulSetSpec(1, _WEB.selector, _WEB.template, pod_management_policy="
 DEFECT = Anomaly(
     id="C11",
     name="sts-parallel-keeps-broken-pod",
-    title="A Parallel StatefulSet counts a pod of a broken revision against maxUnavailable, and "
-    "so never replaces it after the template is fixed.",
+    title="With the MaxUnavailableStatefulSet feature gate (off by default in 1.36), a Parallel "
+    "StatefulSet counts a pod of a broken revision against maxUnavailable, and so never replaces "
+    "it after the template is fixed.",
     source="kubernetes/kubernetes issue 137409",
     model="kube",
     breaks=("statefulset_parallel_recovers_from_bad_template",),

@@ -19,15 +19,18 @@ from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.failures import Crash
+from wavetank.model.cluster.failures import BreakWatch, Crash
 from wavetank.model.cluster.servers import Reconnect
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Restart
+from wavetank.model.cluster.work import CatchUp, Relist, Restart
 from wavetank.model.world import Action
 from wavetank.model.worlds.kube import KUBE
 
 SETS = "replicaset-controller"
-SILENCE = (CatchUp("deployment-controller"), CatchUp(SETS), PassTime(310), Reconcile(SETS))
-"""The pods are made, and for more than five minutes their maker is told nothing."""
+SILENCE = (
+    *(CatchUp("deployment-controller"), CatchUp(SETS), PassTime(310)),
+    *(BreakWatch(f"{SETS}/Pod"), CatchUp(SETS)),
+)
+"""The pods are created. Five minutes later the controller is sent its own status update only."""
 
 
 def after(config: KubeConfig, *actions: Action) -> tuple[ControlPlane, list[str]]:
@@ -49,20 +52,22 @@ def test_without_the_guard_pods_are_made_twice() -> None:
     assert pods(plane) > 3
 
 
+def test_the_expiry_of_expectations_requeues_nothing() -> None:
+    plane, _ = after(KubeConfig(stale_controller_consistency=False), *SILENCE[:3])
+    assert (plane.processes[SETS].queue, plane.processes[SETS].later) == ((), ())
+
+
 def test_with_it_the_set_is_left_alone_and_the_reason_is_told() -> None:
     plane, notes = after(KubeConfig(), *SILENCE)
     assert pods(plane) == 3
     assert notes[-1] == (
-        "skipped because its ReplicaSet cache is at resourceVersion 10, behind its own write at 14"
+        "skipped because its Pod cache is at resourceVersion 9, behind its own write at 13"
     )
 
 
 def test_it_goes_on_as_soon_as_its_caches_have_come_as_far() -> None:
     plane, _ = after(KubeConfig(), *SILENCE)
-    while plane.next_change(SETS, "ReplicaSet") or plane.next_change(SETS, "Pod"):
-        for stream in ("ReplicaSet", "Pod"):
-            if KUBE.why_not(plane, Receive(f"{SETS}/{stream}")) is None:
-                plane = KUBE.step(plane, Receive(f"{SETS}/{stream}")).world
+    plane = KUBE.step(plane, Relist(f"{SETS}/Pod")).world
     moved = KUBE.step(plane, CatchUp(SETS))
     assert [e.note for e in moved.observed if isinstance(e, ReconcileRan)] == [
         "its cache showed 3 of 3 desired pods"

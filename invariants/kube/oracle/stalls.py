@@ -1,0 +1,117 @@
+"""The causes of two anomalies in which a controller leaves work undone after a relist.
+
+Sources: ``controller_utils.go`` (nothing requeues an owner when its expectations expire), and
+``graph_builder.go`` (an update whose UID differs does not remove the old owner from the graph).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.kube.oracle.names import (
+    DAEMON_SET_CONTROLLER,
+    GARBAGE_COLLECTORS,
+    JOB_CONTROLLER,
+    REPLICA_SET_CONTROLLER,
+)
+from wavetank.invariants.kube.oracle.ownership import has_controller_uid
+from wavetank.invariants.kube.oracle.public_facts import awaited_requests, is_up, last_delivered
+from wavetank.invariants.triggers import Fired, trigger
+from wavetank.model.api.meta import controller_of, is_deleting
+from wavetank.model.api.pod import Pod
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.observed import Notified
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+
+_CONTROLLERS = {
+    "ReplicaSet": REPLICA_SET_CONTROLLER,
+    "DaemonSet": DAEMON_SET_CONTROLLER,
+    "Job": JOB_CONTROLLER,
+}
+"""The controllers with expectations, by the kind of owner."""
+
+UnobservedPods = FrozenMap[str, tuple[str, frozenset[str]]]
+"""By the UID of an owner, its controller and the UIDs of the pods that it may wait for in vain."""
+
+
+@ghost(
+    "kube",
+    start=lambda plane: UnobservedPods(),
+    sees=(ApiEvent, Notified),
+    by=tuple(_CONTROLLERS.values()),
+    of=(Pod.kind,),
+)
+def expected_pod_was_never_observed(
+    owners: UnobservedPods, before: ControlPlane, seen: ApiEvent | Notified, after: ControlPlane
+) -> UnobservedPods:
+    """The owners whose controller was not sent the creation or deletion of a pod as their own.
+
+    The pod began to terminate or changed its owner before its creation was delivered, and a relist
+    skipped that version. Or it changed its owner while the controller was deleting it. The excuse
+    ends if the watch delivers the creation after all, or the controller restarts.
+    """
+    if isinstance(seen, ApiEvent):
+        for controller, owner in _unobserved_by(seen, after):
+            owners = _with_pod(owners, controller, owner, seen.uid)
+        return owners
+    if owners and not is_up(before, seen.process):
+        return FrozenMap({uid: each for uid, each in owners.items() if each[0] != seen.process})
+    for event in seen.events if seen.stream == Pod.kind else ():
+        reference, uid = controller_of(event.old or event.obj), event.obj.metadata.uid
+        if reference is None or _CONTROLLERS.get(reference.kind) != seen.process:
+            continue
+        if event.type == "ADDED" and reference.uid in owners and not is_deleting(event.obj):
+            left = owners[reference.uid][1] - {uid}
+            owners = owners.discard(reference.uid)
+            owners = owners.set(reference.uid, (seen.process, left)) if left else owners
+        elif _is_lost_during_deletion(event, reference.uid, seen.process, after):
+            owners = _with_pod(owners, seen.process, reference.uid, uid)
+    return owners
+
+
+def _with_pod(owners: UnobservedPods, controller: str, owner: str, pod: str) -> UnobservedPods:
+    _, pods = owners.get(owner, (controller, frozenset()))
+    return owners.set(owner, (controller, pods | {pod}))
+
+
+def _unobserved_by(seen: ApiEvent, plane: ControlPlane) -> Iterator[tuple[str, str]]:
+    """Yield the controller and owner UID of a pod that leaves before its creation is delivered."""
+    old = seen.before or seen.obj
+    reference = controller_of(old) if seen.kind == Pod.kind else None
+    if reference is None or reference.kind not in _CONTROLLERS or seen.verb == "created":
+        return
+    is_leaving = seen.verb == "deleted" or is_deleting(seen.obj)
+    if is_leaving or not has_controller_uid(seen.obj, reference.uid):
+        controller = _CONTROLLERS[reference.kind]
+        shown = last_delivered(plane, controller, Pod.kind, seen.key)
+        if is_up(plane, controller) and (shown is None or shown.metadata.uid != seen.uid):
+            yield controller, reference.uid
+
+
+def _is_lost_during_deletion(
+    event: WatchEvent, owner: str, controller: str, plane: ControlPlane
+) -> bool:
+    """Return whether the event takes a pod from its owner, whose controller may be deleting it."""
+    if event.old is None or is_deleting(event.old) or has_controller_uid(event.obj, owner):
+        return False
+    stored = plane.object(Pod.kind, event.key)
+    is_deleted = stored is None or is_deleting(stored)
+    return is_deleted or bool(awaited_requests(plane, controller))
+
+
+def replaced_uids(seen: Notified) -> Iterator[str]:
+    """Yield the UID of each object that a relist reports as updated to another of its name."""
+    for event in seen.events:
+        if event.old is not None and event.old.metadata.uid != event.obj.metadata.uid:
+            yield event.old.metadata.uid
+
+
+@trigger("kube", sees=(Notified,), by=GARBAGE_COLLECTORS)
+def owner_was_replaced_during_relist(
+    before: ControlPlane, seen: Notified, after: ControlPlane
+) -> Fired:
+    """A garbage collector was sent an object's successor of the same name, and not its deletion."""
+    return tuple(replaced_uids(seen)) or False
