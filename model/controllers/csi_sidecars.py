@@ -32,7 +32,7 @@ def provision(view: View, key: str) -> Reconciling:
     """Create the volume that the binder has requested for a claim, or delete a released volume."""
     if names_in_key(key)[0]:
         volume = _requested_volume(view, key)
-        if volume is None or view.get(PersistentVolume, key_of(volume)):
+        if volume is None or view.get(PersistentVolume, key_of(volume)) is not None:
             return None
         response: Response = yield Create(volume)
         return None if response.ok or response.code == 409 else try_again(response.reason)

@@ -24,7 +24,7 @@ from wavetank.invariants.reference.kubelet import admission
 from wavetank.invariants.reference.policy import disruption_budgets
 from wavetank.invariants.reference.policy.disruption_budgets import ScaleReads
 from wavetank.invariants.reference.scheduler import preemption
-from wavetank.invariants.reference.scheduler.preemption_cascades import Cascade, _record_preemption
+from wavetank.invariants.reference.scheduler.preemption_cascades import Cascade, record_preemption
 from wavetank.invariants.triggers import about
 from wavetank.model.api.batch import Job
 from wavetank.model.api.daemon_set import DaemonSet
@@ -269,7 +269,7 @@ def preemption_respects_pdbs(nothing: None, seen: MakesRoom) -> Iterator[str]:  
 
 def preemption_does_not_cascade(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
     """The replacement of a preemption victim does not preempt other pods."""
-    so_far, depth = _record_preemption(so_far, seen)
+    so_far, depth = record_preemption(so_far, seen)
     if depth > 1:
         yield f"{seen.sentence()}: pod {seen.pod} is itself the replacement of a preempted pod"
     return so_far

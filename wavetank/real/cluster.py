@@ -21,10 +21,11 @@ from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.csi_sidecars import ATTACHER, PROVISIONER
 from wavetank.model.controllers.job.tally import TRACKING
 from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Model
 from wavetank.model.worlds.served import BEGINS
-from wavetank.real.programs import ATTACH_DETACH, BINDER, NODE_LIFECYCLE, PROGRAMS, SCHEDULERS
+from wavetank.real.programs import ATTACH_DETACH, BINDER, NODE_LIFECYCLE, PROGRAMS
 from wavetank.real.volumes import in_tree_storage
 
 _FIRST_ADDRESS = 10

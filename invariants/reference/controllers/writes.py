@@ -225,7 +225,8 @@ def delete_never_hits_recreated_object(
     began. Users are exempt: they have no cache, and mean whichever object has the name.
     """
     for seen in observed:
-        if seen.request.uid or seen.by == KUBECTL or not has_process(before, seen.by):
+        has_uid = isinstance(seen.request, Delete) and seen.request.uid
+        if has_uid or seen.by == KUBECTL or not has_process(before, seen.by):
             continue
         if seen.kind == Pod.kind and seen.by == NODE_LIFECYCLE_CONTROLLER and seen.key in targets:
             uid = targets[seen.key][0]

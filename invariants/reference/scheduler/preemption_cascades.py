@@ -51,7 +51,7 @@ def _owner_and_priority(pod: Pod) -> tuple[str, int]:
     return (pod.metadata.uid if owner is None else owner.uid), pod.spec.priority
 
 
-def _record_preemption(so_far: Cascade, seen: MakesRoom) -> tuple[Cascade, int]:
+def record_preemption(so_far: Cascade, seen: MakesRoom) -> tuple[Cascade, int]:
     """Return the updated cascade and this preemption's depth in it, starting at 1."""
     pod = seen.view.get(Pod, seen.pod)
     if pod is None:
@@ -77,7 +77,7 @@ def preemption_chain_bounded_by_priority_levels(
 
     In a chain, each preemptor replaces a victim of the previous preemption.
     """
-    so_far, depth = _record_preemption(so_far, seen)
+    so_far, depth = record_preemption(so_far, seen)
     if depth > len(so_far.priorities):
         yield (
             f"{seen.sentence()}: this is preemption {depth} in a chain, but the number of "
