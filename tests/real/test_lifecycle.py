@@ -62,6 +62,12 @@ def test_the_real_node_lifecycle_controller_replaces_the_cordon_taint_controller
     assert "cordon-taint-controller" not in started(NODE_LIFECYCLE, subject="taint_eviction").names
 
 
+def test_the_real_endpointslice_controller_runs_with_a_garbage_collector():
+    assert "garbage-collector" not in started(subject="service_endpoints").names
+    real = started("endpointslice-controller", subject="service_endpoints")
+    assert "garbage-collector" in real.names
+
+
 @pytest.mark.parametrize(("written", "errors"), [("2", 0), ("1", 1)])
 def test_a_quota_status_may_spell_a_limit_differently(written, errors):
     head = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "quota"}}

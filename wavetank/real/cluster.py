@@ -19,6 +19,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.csi_sidecars import ATTACHER, PROVISIONER
+from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.controllers.job.tally import TRACKING
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
@@ -81,6 +83,9 @@ def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfi
     used -= {each.metadata.name for each in (*objects, *edits) if isinstance(each, Namespace)}
     real = tuple(components)
     extra = (*config.extra_controllers, *(_SIDECARS[each] for each in real if each in _SIDECARS))
+    if ENDPOINTS.name in real and config.controllers:
+        # It leaves the placeholder slice of a recreated Service to the garbage collector.
+        config = evolve(config, controllers=(*config.controllers, GARBAGE_COLLECTOR.name))
     absorbed = {CORDON_TAINT.name} if NODE_LIFECYCLE in real else set()  # upstream, they are one
     return evolve(
         config,
