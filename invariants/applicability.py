@@ -102,9 +102,11 @@ def applies_without(invariant: Invariant, disabled: Collection[str]) -> bool:
         module == _OF_ALL_CONTROLLERS or not _LEAVES.issuperset(disabled)
     ):
         return False
-    return not any(
-        name in disabled
-        for prefix, names in _SUBJECTS.items()
-        if module.startswith(prefix)
-        for name in names
-    )
+    return not any(name in disabled for name in subjects_of(invariant))
+
+
+def subjects_of(invariant: Invariant) -> tuple[str, ...]:
+    """Return the components that a built-in invariant is about, the main one first, if known."""
+    module = mirrored_module(invariant.module)
+    found = (names for prefix, names in _SUBJECTS.items() if module.startswith(_PREFIX + prefix))
+    return tuple(name for names in found for name in names)

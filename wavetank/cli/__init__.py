@@ -76,6 +76,7 @@ COMMANDS = {
     "replay": Command("replay", "Replay saved traces step by step"),
     "show": Command("show", "Write a trace as a self-contained HTML page"),
     "shrink": Command("shrink", "Minimize a saved trace"),
+    "confirm": Command("confirm", "Re-enact a trace with real Kubernetes components"),
     "serve": Command("serve", "Serve a simulated cluster to kubectl and operators"),
     "live": Command("live", "Test a real etcd cluster under faults"),
     "linearizable": Command("linearizable", "Check client histories for linearizability"),
@@ -91,7 +92,7 @@ COMMANDS = {
 _GROUPS = {
     "test your manifests": ("check", "feasible", "whatif"),
     "search for bugs": ("hunt", "explore", "prove", "bench"),
-    "inspect a counterexample": ("replay", "show", "shrink"),
+    "inspect a counterexample": ("replay", "show", "shrink", "confirm"),
     "work with real components": ("serve", "live", "linearizable", "conform", "install-kubernetes"),
     "list what is available": ("models", "invariants", "defects"),
 }

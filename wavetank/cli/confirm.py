@@ -1,0 +1,104 @@
+"""``wavetank confirm``: re-enacts counterexamples with real Kubernetes components."""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+from attrs import asdict
+
+from wavetank.cli.options import add_extension_option, add_format_option
+from wavetank.cli.terminal import print_line, print_result, print_stderr, status
+from wavetank.extensions import load_extensions
+from wavetank.real.confirm import DEFAULT_REPEATS, Confirmation, Verdict, confirm
+from wavetank.real.releases import Release, find_release
+from wavetank.support.errors import BadInput
+from wavetank.traces.trace_file import read_trace
+from wavetank.variants.restrictions import parse_names
+
+EPILOG = """\
+examples:
+  wavetank confirm traces/FILE.json --real kubernetes-1.34.3
+  wavetank confirm traces/*.json --real kubernetes-1.34.3 --with test_shop.py
+
+verdicts:
+  confirmed         the real components violate the invariant, but not without the trace's trigger
+  same outcome      they behave as the model does, but no invariant and control run can confirm it
+  not reproduced    no schedule showed it; that does not refute the trace
+  cannot be judged  the reason says why
+
+exit codes: 1 a trace is confirmed, 2 bad input, 3 undecided (any other verdict). It is never 0,
+because no verdict says that an invariant holds.
+"""
+
+
+def add_to(commands: Any) -> None:
+    """Register the subcommand and its options."""
+    parser = commands.add_parser("confirm", epilog=EPILOG)
+    add = parser.add_argument
+    add("files", nargs="+", type=Path, metavar="TRACE", help="Saved traces")
+    add(
+        "--real",
+        required=True,
+        metavar="DIR",
+        help="Use the Kubernetes binaries in this folder (see `wavetank install-kubernetes`)",
+    )
+    add(
+        "--components",
+        default="",
+        metavar="LIST",
+        help="Run these components as real programs (default: those with a part in the trace)",
+    )
+    add(
+        "--repeats",
+        type=int,
+        default=DEFAULT_REPEATS,
+        metavar="N",
+        help=f"Try N times, each with its own control run (default: {DEFAULT_REPEATS})",
+    )
+    add_format_option(parser)
+    add_extension_option(parser)
+    parser.set_defaults(run=run)
+
+
+def run(options: argparse.Namespace) -> int:
+    """Re-enact each trace, and print its verdict."""
+    if options.repeats < 1:
+        raise BadInput(f"--repeats {options.repeats}: expected 1 or more")
+    load_extensions(options.extensions)
+    release, counts = find_release(options.real), Counter[str]()
+    for path in options.files:
+        try:
+            result = _confirm_file(path, release, options)
+        except BadInput as error:
+            if len(options.files) == 1:
+                raise
+            print_stderr(f"wavetank: {error}")
+            counts["unreadable"] += 1
+            continue
+        counts[result.verdict.value] += 1
+        if options.format == "json":
+            print(
+                json.dumps({"file": str(path), **asdict(result), "verdict": result.verdict.value})
+            )
+        else:
+            verdict, *details = result.describe()
+            for line in (str(path), *details):
+                print_line(line)
+            print_result(verdict if len(options.files) == 1 else f"{path}: {verdict}")
+    if len(options.files) > 1 and options.format != "json":
+        totals = ", ".join(f"{count} {label}" for label, count in counts.items())
+        print_result(f"{len(options.files)} traces: {totals}")
+    return 1 if counts[Verdict.CONFIRMED.value] else 2 if counts["unreadable"] else 3
+
+
+def _confirm_file(path: Path, release: Release, options: argparse.Namespace) -> Confirmation:
+    trace, components = read_trace(path), parse_names(options.components)
+    with status(f"re-enacting {path.name}"):
+        try:
+            return confirm(trace, release, components=components, repeats=options.repeats)
+        except BadInput as error:
+            raise BadInput(f"{path}: {error}") from None
