@@ -16,6 +16,7 @@ from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Model
 from wavetank.real.cluster import replaceable_components
 from wavetank.real.component import CannotJudge
@@ -120,7 +121,7 @@ def _choose_components(
     subjects = subjects_of(invariant)
     if subjects and subjects[0] not in PROGRAMS:
         raise CannotJudge(f"it is about the {subjects[0]}, for which no real program can stand in")
-    acting = {component_of(name) for name in _actors(model, moments, not subjects)}
+    acting = {component_of(ProcessName(e)) for e in _actors(model, moments, not subjects)}
     if chosen := tuple(name for name in present if name in acting or name in subjects[:1]):
         return chosen
     raise CannotJudge("no component that can be real has a part in it")
@@ -132,7 +133,7 @@ def _actors(
     with_recovery: bool,
 ) -> Iterator[str]:
     """Yield the processes that write anything but a Lease, meet a fault or take the last step."""
-    observed, state = [], None
+    observed, state = list[object](), None
     for moment in moments:
         if isinstance(moment, ReplayStep):
             observed += moment.transition.observed

@@ -47,7 +47,7 @@ class Control(Enum):
 
     def keeps(self, model: Model[Any], action: Action) -> bool:
         """Return whether the control run takes this step of a trace."""
-        if is_work(model, action) or getattr(model.rule_of(action), "fault", ""):
+        if is_work(model, action) or getattr(model.rule_of(action), "fault", False):
             return False
         return self is Control.FAULTS or not is_disturbance(model, action)
 
