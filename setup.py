@@ -18,7 +18,7 @@ setup(
         "wavetank.defects": ["confirmations.csv"],
         "wavetank.examples": ["**/*.py", "**/*.yaml"],
         "wavetank.invariants": ["renamed.txt"],
-        "wavetank.scenarios": ["seeds/*.jsonl"],
+        "wavetank.scenarios": ["seeds/*.jsonl", "seeds/real/*.jsonl"],
         "wavetank.saved": ["*.json"],
     },
 )

@@ -18,26 +18,28 @@ from collections import Counter
 from collections.abc import Iterator
 from random import Random
 
+from wavetank.generation.devices import REAL_SUBJECTS
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.real.component import CannotJudge, LacksFeature
 from wavetank.real.invariants import known_bug_of, real_checker
 from wavetank.real.releases import find_release
 from wavetank.real.run import RealRun
-from wavetank.real.trials import Trial, new_trial, play, trial_of
-from wavetank.scenarios.seed_corpus import shipped_seeds
+from wavetank.real.trials import Trial, new_trial, play, subject_of, trial_of
+from wavetank.scenarios.seed_corpus import real_seeds, shipped_seeds
 from wavetank.worlds import model_named
 
 KUBE = model_named("kube")
 
 
 def trial_named(name: str) -> Trial | None:
-    """Return the trial `seed:NUMBER` or `new:SEED`, or one that is given as JSON."""
+    """Return the trial `seed:NUMBER` or `new:SEED[:SUBJECT]`, or one that is given as JSON."""
     if name.startswith("{"):
         return Trial.from_json(name)
-    source, _, number = name.partition(":")
+    source, number, *subjects = name.split(":")
     if source == "seed":
-        return trial_of(KUBE, shipped_seeds()[int(number)])
-    return new_trial(KUBE, Random(int(number)), shipped_seeds())
+        return trial_of(KUBE, real_seeds()[int(number)])
+    parents = [each for each in real_seeds() if subject_of(each) in subjects]
+    return new_trial(KUBE, Random(int(number)), parents or shipped_seeds())
 
 
 def story(run: RealRun) -> Iterator[str]:
@@ -72,10 +74,11 @@ def main() -> None:
     options = parser.parse_args()
     release, checker, words = find_release(options.folder), real_checker(KUBE), options.words
     if options.mode == "seeds":
-        names = [f"seed:{number}" for number in range(len(shipped_seeds()))]
+        names = [f"seed:{number}" for number in range(len(real_seeds()))]
     elif options.mode == "new":
         first, count, *words = words
-        names = [f"new:{int(first) + number}" for number in range(int(count))]
+        subject = "".join(f":{each}" for each in words if each in REAL_SUBJECTS)
+        names = [f"new:{int(first) + number}{subject}" for number in range(int(count))]
     else:
         names, words = words, []
     part, parts = map(int, options.part.split("/"))

@@ -47,6 +47,7 @@ from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.reader import READER
 from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.controllers.resource_claims import CLAIM_COLLECTOR, RESOURCE_CLAIMS
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
@@ -124,7 +125,7 @@ def cast_of(
     )
     always = (*_collecting(tuple(stock), extra), *extra)
     names = {each.name for each in always}
-    optional = (*ON_REQUEST, *extra_schedulers)
+    optional = (*ON_REQUEST, *extra_schedulers, RESOURCE_CLAIMS, CLAIM_COLLECTOR)
     if CLIENTS in names:  # imported here, so that models without clients do not load them
         from wavetank.model.worlds.served_cluster import ONLY_FOR_CLIENTS
 

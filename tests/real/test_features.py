@@ -68,3 +68,11 @@ def test_jobs_of_old_releases_are_marked_for_tracking(minor, is_marked):
     objects = config_for_release(cluster("job", JOBS), minor).objects
     (job,) = (each for each in objects if each.kind == "Job")
     assert (TRACKING in job.metadata.annotations) is is_marked
+
+
+@pytest.mark.parametrize("component", ["scheduler", "resourceclaim-controller"])
+def test_devices_need_both_components_and_release_1_34(component):
+    config = cluster("device_allocation", component)
+    assert sorted(config.real_components) == ["resourceclaim-controller", "scheduler"]
+    assert missing_features(33, config) == ["DynamicResourceAllocation"]
+    assert missing_features(34, config) == []

@@ -25,6 +25,7 @@ from wavetank.generation.choices import (
     simplest,
 )
 from wavetank.generation.control_plane import add_control_plane
+from wavetank.generation.devices import REAL_SUBJECTS
 from wavetank.generation.draft import Draft, Manifest, identity
 from wavetank.generation.literal_clusters import literal_draft
 from wavetank.generation.subjects import Subject, all_subjects
@@ -80,7 +81,8 @@ def build_cluster(recipe: Recipe, source: Source = simplest) -> Cluster:
     if "manifests" in recipe:
         return _literal_cluster(recipe)
     choices = Choices(recipe, source)
-    return build_with(choices.choose("subject", all_subjects()), choices)
+    real = REAL_SUBJECTS if recipe.get("subject") in REAL_SUBJECTS else {}
+    return build_with(choices.choose("subject", {**all_subjects(), **real}), choices)
 
 
 def _literal_cluster(recipe: Recipe) -> Cluster:

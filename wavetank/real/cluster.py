@@ -7,6 +7,7 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.model.api.batch import CronJob, Job, JobTemplate
+from wavetank.model.api.devices import CLAIM_KINDS
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.service import Service
@@ -22,6 +23,7 @@ from wavetank.model.controllers.csi_sidecars import ATTACHER, PROVISIONER
 from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.controllers.job.tally import TRACKING
+from wavetank.model.controllers.resource_claims import CLAIM_COLLECTOR, RESOURCE_CLAIMS
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
 from wavetank.model.sorts import ProcessName
@@ -34,6 +36,9 @@ _FIRST_ADDRESS = 10
 
 _SIDECARS = {BINDER: PROVISIONER.name, ATTACH_DETACH: ATTACHER.name}
 """The process to which a real controller leaves work that the model's does itself."""
+
+_ALLOCATORS = ("scheduler", RESOURCE_CLAIMS.name)
+"""The components that allocate devices. Neither works with the model's version of the other."""
 
 _WAITS_FOR_OWN_WRITES, _TRACKS_ALL_JOBS = 36, 27
 """The first minor releases with ``stale_controller_consistency``, and with only tracked Jobs."""
@@ -83,6 +88,9 @@ def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfi
     used -= {each.metadata.name for each in (*objects, *edits) if isinstance(each, Namespace)}
     real = tuple(components)
     extra = (*config.extra_controllers, *(_SIDECARS[each] for each in real if each in _SIDECARS))
+    if {*real} & {*_ALLOCATORS} and any(each.kind in CLAIM_KINDS for each in (*objects, *edits)):
+        real = tuple(dict.fromkeys((*real, *_ALLOCATORS)))
+        extra = tuple(dict.fromkeys((*extra, RESOURCE_CLAIMS.name, CLAIM_COLLECTOR.name)))
     if ENDPOINTS.name in real and config.controllers:
         # It leaves the placeholder slice of a recreated Service to the garbage collector.
         config = evolve(config, controllers=(*config.controllers, GARBAGE_COLLECTOR.name))

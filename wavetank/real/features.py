@@ -40,6 +40,7 @@ _TEMPLATES = "job|cronjob|deployment|replicaset|statefulset|daemonset"
 
 FEATURES = (
     Feature("CronJobTimeZone", 24, 25, "cronjob", '"timeZone"'),
+    Feature("DynamicResourceAllocation", 34, 34, "scheduler|resourceclaim", "^ResourceClaim"),
     Feature("ElasticIndexedJob", 27, 27, "job", '^patch Job .*"completions"'),
     Feature("JobBackoffLimitPerIndex", 28, 29, _JOBS, '"backoffLimitPerIndex"'),
     Feature("JobManagedBy", 30, 32, _JOBS, '"managedBy"'),

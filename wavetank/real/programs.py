@@ -71,6 +71,7 @@ PROGRAMS: Mapping[str, Program] = {
     "pod-garbage-collector": Program("podgc"),
     "replicaset-controller": Program("replicaset", "replicaset"),
     "replication-controller": Program("replicationcontroller"),
+    "resourceclaim-controller": Program("resource-claim-controller"),
     "resourcequota-controller": Program("resourcequota", "resource-quota", discovers=True),
     ROOT_CA_PUBLISHER.name: Program("root-ca-cert-publisher"),
     "serviceaccount-controller": Program("serviceaccount"),

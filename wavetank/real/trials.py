@@ -16,6 +16,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import due_in
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.resource_claims import RESOURCE_CLAIMS
 from wavetank.model.world import Model
 from wavetank.real.cluster import completed_config, replaceable_components
 from wavetank.real.player import RealPlayer
@@ -27,7 +28,7 @@ from wavetank.runs.run import Run
 from wavetank.scenarios.phrases import PhraseWriter
 from wavetank.scenarios.player import Player
 from wavetank.scenarios.search import OPENINGS
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.scenarios.seed_corpus import Scenario, real_seeds
 from wavetank.traces.codec import from_json_data, to_json_data
 
 COMPONENT_OF_SUBJECT = {
@@ -54,9 +55,16 @@ COMPONENT_OF_SUBJECT = {
     "volume_failover": "attachdetach-controller",
     "leader_election|api_server_failover|old_replicasets": "replicaset-controller",
     "preemption|node_(cap|sel|sco)|pod_affinity|topology_spread|spread_replicas": "scheduler",
-    "scheduled_resize|volume_scheduling": "scheduler",
+    "scheduled_resize|volume_scheduling|device_allocation": "scheduler",
+    "device_allocation": "resourceclaim-controller",
 }
 """The start of the names of a subject's components, by a pattern for the subject's start."""
+
+CLAIM_SITES = (
+    *(f"scheduler:{each}" for each in ("Bind:Pod", "Update:ResourceClaim", "UpdateStatus:Res*")),
+    *(f"resourceclaim-controller:{each}" for each in ("Create:*", "Patch:Pod", "Update*", "*")),
+)
+"""Where new trials disturb the allocation of devices. The model sends only the first of these."""
 
 
 @frozen
@@ -150,7 +158,13 @@ def new_trial(
     writer = PhraseWriter(author, random, Counter())
     for _ in range(random.choice((1, 2, 2, 3))):
         writer.play_phrase()
-    trial = trial_of(model, Scenario(cluster.recipe, (*author.script, *prefix[cut:])))
+    written = author.script[cut:]
+    if RESOURCE_CLAIMS.name in cluster.config.extra_controllers:
+        written = tuple(
+            f"at {random.choice(CLAIM_SITES)}" if e[:3] == "at " else e for e in written
+        )
+    script = (*author.script[:cut], *written, *prefix[cut:])
+    trial = trial_of(model, Scenario(cluster.recipe, script))
     if trial is None:
         return None
     others = random.sample(replaceable_components(model, cluster.config), 1)
@@ -187,9 +201,7 @@ def seeds_by_subject(*components: str) -> tuple[Scenario, ...]:
         ranks[subject_of(seed)] += 1
         return ranks[subject_of(seed)]
 
-    chosen = (
-        e for e in shipped_seeds() if not components or {*components} & {*_components_about(e)}
-    )
+    chosen = (e for e in real_seeds() if not components or {*components} & {*_components_about(e)})
     return tuple(sorted(chosen, key=rank))
 
 

@@ -70,6 +70,13 @@ def shipped_seeds() -> tuple[Scenario, ...]:
     return tuple(seed for path in files for seed in read_scenarios(path))
 
 
+@cache
+def real_seeds() -> tuple[Scenario, ...]:
+    """Return the shipped seeds, and then those in ``seeds/real/``, which need real components."""
+    files = sorted(SEEDS_FOLDER.glob("real/*.jsonl"))
+    return (*shipped_seeds(), *(seed for path in files for seed in read_scenarios(path)))
+
+
 def shuffled_seeds(random: Random) -> list[Scenario]:
     """Return the shipped seeds in a random order that roughly follows their rank."""
     seeds = shipped_seeds()

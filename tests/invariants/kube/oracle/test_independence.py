@@ -24,6 +24,7 @@ READS_A_FIELD = {
     "freeze",
     "frozen",
     "is_deleting",
+    "items_of",
     "key_of",
     "kind_named",
     "once",
@@ -35,7 +36,9 @@ READS_A_FIELD = {
     "store_key",
     "store_prefix",
     "target_of",
+    "text_of",
     "thaw",
+    "within",
 }
 """Functions that find, name, copy or remember something, and decide nothing."""
 

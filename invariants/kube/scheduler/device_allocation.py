@@ -1,0 +1,276 @@
+"""Device allocation: a device has one owner, a pod gets what it claims, and devices come back.
+
+Source: Kubernetes documentation (Dynamic Resource Allocation), and the API reference of
+ResourceClaim. The model's scheduler writes no allocations, so these apply only to a real one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.oracle import devices
+from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.devices import CLAIM, CLASS, SLICE, allocation_of, reserved_for
+from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.invariants.kube.oracle.public_facts import delivered_objects, is_up
+from wavetank.invariants.kube.oracle.scheduling import feasible_nodes, is_scheduler
+from wavetank.invariants.step_diff import depends_on
+from wavetank.model.api.carried import text_of
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent, Bound
+from wavetank.model.evolve import evolve
+from wavetank.model.world import Action
+
+_SOURCE = "Kubernetes documentation: Dynamic Resource Allocation"
+_VERSIONED = (CLASS, SLICE, Node.kind)
+
+_MAX_LATE_RESERVATIONS = 2
+"""One each from the scheduler and the controller, which may not yet know that the pod has ended."""
+
+Events = tuple[ApiEvent, ...]
+
+
+@depends_on("config")
+def _allocates_devices(plane: ControlPlane) -> bool:
+    return {SCHEDULER_PROCESS, "resourceclaim-controller"} <= {*plane.config.real_components}
+
+
+@depends_on("processes")
+def _is_allocator_up(plane: ControlPlane) -> bool:
+    return _allocates_devices(plane) and is_up(plane, SCHEDULER_PROCESS)
+
+
+def _initial_versions(plane: ControlPlane) -> tuple[Any, ...]:
+    kinds = _VERSIONED if _allocates_devices(plane) else ()
+    return tuple(each for kind in kinds for each in plane.objects(kind))
+
+
+@ghost("kube", start=_initial_versions, sees=(ApiEvent,), of=_VERSIONED)
+def device_inventory_versions(
+    versions: tuple[Any, ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> tuple[Any, ...]:
+    """Every version of each class, slice and node. A scheduler may act on an old one."""
+    is_new = _allocates_devices(after) and seen.kind in _VERSIONED and seen.obj not in versions
+    return (*versions, seen.obj) if is_new else versions
+
+
+@ghost("kube", start=lambda plane: frozenset[tuple[str, str]](), when=_is_allocator_up)
+def allocations_missed_at_restart(
+    missed: frozenset[tuple[str, str]], before: ControlPlane, seen: None, after: ControlPlane
+) -> frozenset[tuple[str, str]]:
+    """Each claim's UID and device that a restarted scheduler's first list does not show."""
+    if not _is_allocator_up(after):
+        return missed
+    stored, listed = (
+        {(e.metadata.uid, d) for e in some if e.kind == CLAIM for d in devices.exclusive_devices(e)}
+        for some in (after.objects(CLAIM), delivered_objects(after, SCHEDULER_PROCESS))
+    )
+    return missed | (stored - listed)
+
+
+def _newly_allocated(observed: Events) -> Iterator[Any]:
+    for seen in observed:
+        is_new = seen.verb == "updated" and allocation_of(seen.obj) != allocation_of(seen.before)
+        if is_new and allocation_of(seen.obj):
+            yield seen.obj
+
+
+@transition(
+    "kube",
+    source=_SOURCE,
+    sees=(ApiEvent,),
+    of=(CLAIM,),
+    ghosts=(allocations_missed_at_restart,),
+    needs=_allocates_devices,
+)
+def device_is_allocated_at_most_once(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: Events,
+    missed: frozenset[tuple[str, str]],
+) -> Iterator[str]:
+    """With a single scheduler, no exclusive device is in two allocations, or twice in one.
+
+    An allocation does not count if the scheduler missed it after restarting against a stale API
+    server (kubernetes/kubernetes issue 59848).
+    """
+    for claim in _newly_allocated(observed) if len(after.config.schedulers) <= 1 else ():
+        for name in dict.fromkeys(devices.exclusive_devices(claim)):
+            owners = [
+                key_of(other)
+                for other in after.objects(CLAIM)
+                for each in devices.exclusive_devices(other)
+                if each == name and (other.metadata.uid, name) not in missed
+            ]
+            if len(owners) > 1:
+                yield f"device {name} is allocated to ResourceClaims {' and '.join(owners)}"
+
+
+@transition(
+    "kube",
+    source=_SOURCE,
+    sees=(ApiEvent,),
+    of=(CLAIM,),
+    ghosts=(device_inventory_versions,),
+    needs=_allocates_devices,
+)
+def device_allocation_matches_request(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: Events,
+    versions: tuple[Any, ...],
+) -> Iterator[str]:
+    """Each request gets as many devices as it asks for, which it and its class select."""
+    for claim in _newly_allocated(observed):
+        for request in devices.requests_of(claim):
+            name, results = text_of(request, "name"), devices.results_of(claim)
+            own = [e for e in results if text_of(e, "request").partition("/")[0] == name]
+            chosen = {text_of(each, "request").partition("/")[2] for each in own}
+            way = next(
+                (e for e in devices.alternatives(request) if {text_of(e, "name")} == chosen), None
+            )
+            about = f"request {name} of ResourceClaim {key_of(claim)}"
+            if not way or (
+                way.get("allocationMode") != "All" and len(own) != devices.count_of(way)
+            ):
+                yield f"{about} is allocated the wrong number of devices: {len(own)}"
+                continue
+            wanted = text_of(way, "deviceClassName")
+            classes = [e for e in versions if e.kind == CLASS and e.metadata.name == wanted]
+            selected = {
+                device
+                for device, spec, fields in devices.published(versions)
+                if any(False not in devices.verdicts(way, e, spec, fields) for e in classes)
+            }
+            for device in sorted({*map(devices.device_id, own)} - selected):
+                yield f"{about} gets {device}, which is no published {wanted} that it selects"
+
+
+@transition(
+    "kube",
+    source=_SOURCE,
+    sees=(Bound,),
+    ghosts=(device_inventory_versions,),
+    needs=_allocates_devices,
+)
+def pod_is_bound_only_with_its_devices(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Bound, ...],
+    versions: tuple[Any, ...],
+) -> Iterator[str]:
+    """When a pod is bound, its claims are allocated, reserved for it, and usable on its node."""
+    for seen in (each for each in observed if is_scheduler(each.by)):
+        nodes = [e for e in versions if e.kind == Node.kind and e.metadata.name == seen.node]
+        in_reach = {
+            name
+            for name, spec, fields in devices.published(versions)
+            if any(devices.reaches(e, spec) and devices.reaches(e, fields) for e in nodes)
+        }
+        pod = after.object(Pod.kind, seen.pod)
+        for entry, claim in devices.claims_of(after, pod) if pod else ():
+            about = f"{seen.sentence()}, although its claim {text_of(entry, 'name')}"
+            if claim is None or not allocation_of(claim):
+                yield f"{about} is not allocated"
+            elif seen.uid not in reserved_for(claim):
+                yield f"{about} is not reserved for it"
+            elif far := {*map(devices.device_id, devices.results_of(claim))} - in_reach:
+                yield f"{about} has the device {min(far)}, which that node cannot reach"
+
+
+@transition("kube", source=_SOURCE, sees=(ApiEvent,), of=(CLAIM,), needs=_allocates_devices)
+def claim_in_use_stays_allocated(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: Events
+) -> Iterator[str]:
+    """A claim keeps its devices while it is reserved for a bound pod that has not finished."""
+    for seen in (each for each in observed if each.verb == "updated"):
+        if allocation_of(seen.obj) != allocation_of(seen.before):
+            for pod in _unfinished_pods(after):
+                if pod.spec.node_name and pod.metadata.uid in reserved_for(seen.before):
+                    yield (
+                        f"{seen.by} deallocated ResourceClaim {seen.key}, although pod "
+                        f"{key_of(pod)} uses it on node {pod.spec.node_name}"
+                    )
+
+
+@ghost("kube", start=lambda plane: (), sees=(ApiEvent,), of=(CLAIM,))
+def late_reservations(
+    made: tuple[tuple[str, str], ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> tuple[tuple[str, str], ...]:
+    """The UIDs of the claim and the pod, each time that one is reserved for a finished pod."""
+    if seen.kind != CLAIM or seen.verb != "updated":
+        return made
+    added = reserved_for(seen.obj).keys() - reserved_for(seen.before).keys()
+    finished = (each.metadata.uid for each in after.objects(Pod.kind) if is_terminal(each))
+    return (*made, *((seen.uid, uid) for uid in finished if uid in added))
+
+
+@transition(
+    "kube",
+    source=_SOURCE,
+    sees=(ApiEvent,),
+    of=(CLAIM,),
+    ghosts=(late_reservations,),
+    needs=_allocates_devices,
+)
+def claim_is_not_reserved_again_for_finished_pod(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: Events,
+    made: tuple[tuple[str, str], ...],
+) -> Iterator[str]:
+    """A claim is not reserved again and again for a pod that has finished."""
+    for seen in observed:
+        for uid, name in reserved_for(seen.obj).items():
+            if (count := made.count((seen.uid, uid))) > _MAX_LATE_RESERVATIONS:
+                yield f"{seen.by} has reserved {seen.key} {count} times for the finished pod {name}"
+
+
+def _unfinished_pods(plane: ControlPlane) -> list[Pod]:
+    pods = (each for each in plane.objects(Pod.kind) if not is_terminal(each))
+    return [each for each in pods if each.spec.node_name or not is_deleting(each)]
+
+
+@eventually("kube", source=_SOURCE, within=rounds_to_converge, needs=_allocates_devices)
+def claim_reservation_ends_with_its_pod(plane: ControlPlane) -> Iterator[str]:
+    """No claim stays reserved for a pod that is deleted or has finished."""
+    uids = {each.metadata.uid for each in _unfinished_pods(plane)}
+    for claim in plane.objects(CLAIM):
+        for name in (name for uid, name in reserved_for(claim).items() if uid not in uids):
+            yield f"ResourceClaim {key_of(claim)} is reserved for pod {name}, which has ended"
+
+
+@eventually("kube", source=_SOURCE, within=rounds_to_converge, needs=_allocates_devices)
+def unused_claim_is_eventually_deallocated(plane: ControlPlane) -> Iterator[str]:
+    """A claim does not stay allocated if it is reserved for nothing, and no pod waits for it."""
+    used = [claim for pod in _unfinished_pods(plane) for _, claim in devices.claims_of(plane, pod)]
+    for claim in plane.objects(CLAIM):
+        if allocation_of(claim) and not claim.status.rest.get("reservedFor") and claim not in used:
+            held = ", ".join(map(devices.device_id, devices.results_of(claim)))
+            yield f"ResourceClaim {key_of(claim)} still holds {held}, although no pod uses it"
+
+
+@eventually("kube", source=_SOURCE, within=rounds_to_converge, needs=_allocates_devices)
+def pod_with_free_devices_is_eventually_bound(plane: ControlPlane) -> Iterator[str]:
+    """A pod does not stay pending while it fits on a node that has devices for all its claims."""
+    for pod in _unfinished_pods(plane):
+        if pod.spec.rest.get("resourceClaims") and not pod.spec.node_name:
+            spec = evolve(pod.spec, rest=pod.spec.rest.set("resourceClaims", ()))
+            fitting = feasible_nodes(plane, evolve(pod, spec=spec))
+            nodes = (each for each in plane.objects(Node.kind) if each.metadata.name in fitting)
+            if node := next((e for e in nodes if devices.has_devices_for(plane, pod, e)), None):
+                yield (
+                    f"pod {key_of(pod)} is still Pending, although it fits on node "
+                    f"{node.metadata.name}, which has devices for its claims"
+                )

@@ -1,0 +1,34 @@
+"""The processes that look after ResourceClaims in a cluster whose scheduler is real.
+
+The model's scheduler only counts devices, so nothing of ``pkg/controller/resourceclaim`` is
+modelled. Its process has only the informers, through which the real controller gets its events.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.devices import CLAIM_KINDS, ResourceClaim
+from wavetank.model.api.pod import Pod
+from wavetank.model.client.asks import Reconciling
+from wavetank.model.client.controller import Controller
+from wavetank.model.client.view import View
+from wavetank.model.controllers.garbage_collector import collector
+from wavetank.model.program import program
+from wavetank.model.sorts import ProcessName
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """Do nothing. No key is ever enqueued."""
+    return None
+    yield
+
+
+RESOURCE_CLAIMS = Controller(
+    name=ProcessName("resourceclaim-controller"),
+    watches=(Pod.kind, *CLAIM_KINDS),
+    reconcile=reconcile,
+    keys=lambda view, event: (),
+)
+
+CLAIM_COLLECTOR = collector("claim-garbage-collector", (Pod.kind, ResourceClaim.kind))
+"""Optional collector for the claims that were made for a pod from a template."""

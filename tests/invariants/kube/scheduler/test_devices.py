@@ -1,0 +1,139 @@
+"""Each guarantee about devices accepts a correct state, and catches a hand-made violation."""
+
+import pytest
+
+from wavetank.generation.clusters import build_cluster
+from wavetank.generation.subjects import all_subjects
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import declared_invariants
+from wavetank.invariants.kube.scheduler import device_allocation as devices
+from wavetank.model.api.kinds import store_key_of
+from wavetank.model.api.meta import Unread, key_of
+from wavetank.model.api.wire import freeze
+from wavetank.model.cluster.observed import ApiEvent, Bound
+from wavetank.model.evolve import evolve
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+from wavetank.scenarios.player import Player
+from wavetank.scenarios.seed_corpus import real_seeds, shipped_seeds
+
+RECIPE = {"subject": "device_allocation", "nodes.zones": "ab"}
+CONFIG = build_cluster(RECIPE | {"p1.claims": "shared", "p2.claims": "other"}).config
+PLANE = KUBE.start(evolve(CONFIG, real_components=("scheduler", "resourceclaim-controller")))
+VERSIONS = devices.device_inventory_versions.start(PLANE)
+P1, P2 = PLANE.objects("Pod")
+BOUND = evolve(P1, spec=evolve(P1.spec, node_name="n1"))
+GPU1, GPU2, NIC = "gpu/gpus-n1/d0", "gpu/gpus-n2/d0", "nic/nics/d0"
+
+
+def claim(name, *given, pod=None):
+    results = [
+        {"request": "main", "driver": f"{driver}.example.com", "pool": pool, "device": device}
+        for driver, pool, device in (each.split("/") for each in given)
+    ]
+    status = {"allocation": {"devices": {"results": results}}} if given else {}
+    if pod:
+        user = {"resource": "pods", "name": pod.metadata.name, "uid": pod.metadata.uid}
+        status["reservedFor"] = [user]
+    return evolve(PLANE.object("ResourceClaim", f"default/{name}"), status=Unread(freeze(status)))
+
+
+def holding(*objects):
+    store = PLANE.store
+    for each in objects:
+        store = store.put(store_key_of(each), each)
+    return evolve(PLANE, store=store)
+
+
+def said_of_write(check, new, others, *ghosts):
+    before, after, key = holding(*others), holding(*others, new), key_of(new)
+    old = before.object(new.kind, key)
+    seen = ApiEvent("updated", new.kind, key, new.metadata.uid, 99, "scheduler", new, old, None, 0)
+    return " ".join(check(before, None, after, (seen,), *ghosts))
+
+
+def test_a_device_in_two_claims_is_caught_unless_a_restart_hid_the_first():
+    check, first = devices.device_is_allocated_at_most_once, claim("shared", GPU1)
+    assert "other and default/shared" in said_of_write(check, claim("other", GPU1), [first], ())
+    assert not said_of_write(check, claim("other", GPU2), [first], ())
+    missed = {(first.metadata.uid, "gpu.example.com/gpus-n1/d0")}
+    assert not said_of_write(check, claim("other", GPU1), [first], missed)
+
+
+@pytest.mark.parametrize(
+    ("given", "words"),
+    [((GPU1, GPU2), "wrong number"), ((NIC,), "no published gpu"), (("gpu/x/d0",), "no published")],
+)
+def test_an_allocation_that_differs_from_its_request_is_caught(given, words):
+    check = devices.device_allocation_matches_request
+    assert words in said_of_write(check, claim("shared", *given), [], VERSIONS)
+    assert not said_of_write(check, claim("shared", GPU1), [], VERSIONS)
+
+
+def test_a_binding_without_usable_devices_is_caught():
+    def said(stored):
+        seen = (Bound(key_of(P1), P1.metadata.uid, "n1", "scheduler"),)
+        after = holding(stored, BOUND)
+        return " ".join(
+            devices.pod_is_bound_only_with_its_devices(PLANE, None, after, seen, VERSIONS)
+        )
+
+    assert not said(claim("shared", GPU1, pod=P1))
+    assert "is not allocated" in said(claim("shared"))
+    assert "is not reserved" in said(claim("shared", GPU1, pod=P2))
+    assert "cannot reach" in said(claim("shared", GPU2, pod=P1))
+
+
+def test_deallocation_under_a_running_pod_is_caught():
+    check, used = devices.claim_in_use_stays_allocated, claim("shared", GPU1, pod=P1)
+    finished = evolve(BOUND, status=evolve(P1.status, phase="Succeeded"))
+    assert "uses it on node n1" in said_of_write(check, claim("shared"), [used, BOUND])
+    assert not said_of_write(check, claim("shared"), [used, finished])
+
+
+def test_a_reservation_for_a_finished_or_replaced_pod_is_caught():
+    check, used = devices.claim_reservation_ends_with_its_pod, claim("shared", GPU1, pod=P1)
+    assert not list(check(holding(used, BOUND)))
+    assert list(check(holding(used, evolve(BOUND, status=evolve(P1.status, phase="Failed")))))
+    assert list(check(holding(used, evolve(P1, metadata=evolve(P1.metadata, uid="new")))))
+
+
+def test_repeated_reservations_for_a_finished_pod_are_caught():
+    check, used = (
+        devices.claim_is_not_reserved_again_for_finished_pod,
+        claim("shared", GPU1, pod=P1),
+    )
+    once = ((used.metadata.uid, P1.metadata.uid),)
+    assert not said_of_write(check, used, [], once)
+    assert "3 times for the finished pod p1" in said_of_write(check, used, [], once * 3)
+
+
+def test_an_allocation_that_no_pod_uses_or_waits_for_is_caught():
+    check, unreserved = devices.unused_claim_is_eventually_deallocated, claim("shared", GPU1)
+    finished = evolve(BOUND, status=evolve(P1.status, phase="Succeeded"))
+    assert not list(check(holding(unreserved)))
+    assert "still holds" in next(check(holding(unreserved, finished)))
+
+
+def test_a_pending_pod_is_caught_only_while_a_device_is_free():
+    check = devices.pod_with_free_devices_is_eventually_bound
+    (said,) = check(holding(BOUND, claim("shared", GPU1, pod=P1)))
+    assert "default/p2 is still Pending, although it fits on node n2" in said
+    assert not list(check(holding(BOUND, claim("shared", GPU1, GPU2, pod=P1))))
+
+
+def test_the_models_scheduler_is_not_expected_to_allocate():
+    checked = (devices.pod_is_bound_only_with_its_devices.__name__,)
+    invariants = [each for each in declared_invariants() if each.name in checked]
+    run = Run(KUBE, CONFIG, Checker.of(KUBE, invariants))
+    Player(run, build_cluster(RECIPE)).play("settle")
+    assert all(pod.spec.node_name for pod in run.world.objects("Pod"))
+    assert invariants
+    assert not run.findings
+
+
+def test_only_real_hunts_get_the_subject_and_its_seeds():
+    assert "device_allocation" not in all_subjects()
+    own = real_seeds()[len(shipped_seeds()) :]
+    assert "device_allocation" in {each.recipe["subject"] for each in own}
+    assert "device_allocation" not in {each.recipe.get("subject") for each in shipped_seeds()}
