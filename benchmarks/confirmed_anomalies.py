@@ -1,9 +1,10 @@
 """Re-enact the trace of every Kubernetes anomaly, and of ten long-fixed bugs, with real binaries.
 
-    confirmed_anomalies.py DIR [ID...] [--tries N]
+    confirmed_anomalies.py DIR [ID...] [--tries N] [--record]
 
 A try is one repeat of `wavetank confirm`, with its default choice of components. An anomaly counts
-if nine tries in ten confirm it. A fixed bug must never be confirmed.
+if nine tries in ten confirm it. A fixed bug must never be confirmed. `--record` adds the anomalies'
+verdicts to the catalogue.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import argparse
 import os
 from pathlib import Path
 
+from wavetank.defects.confirmations import CONFIRMATIONS_FILE, read_confirmations
 from wavetank.defects.defect import Anomaly
 from wavetank.real.confirm import Verdict, confirm
 from wavetank.real.releases import find_release
@@ -35,6 +37,7 @@ def main() -> int:
     parser.add_argument("folder")
     parser.add_argument("ids", nargs="*")
     parser.add_argument("--tries", type=int, default=10)
+    parser.add_argument("--record", action="store_true")
     options = parser.parse_args()
     release, results = find_release(options.folder), {}
     for path in sorted((*TRACES.glob("kube-*.json"), *TRACES.glob("network-*.json"))):
@@ -47,6 +50,13 @@ def main() -> int:
             results[name] = result = confirm(trace, release, repeats=options.tries)
             seconds = sum(os.times()[:4]) - began
             print(name, f"{seconds:.1f} CPU-s:", *result.describe()[:4], flush=True)
+    if options.record:
+        rows = {(e.id, e.release): e.verdict for e in read_confirmations(CONFIRMATIONS_FILE)}
+        rows |= {(n, e.release): e.verdict.value for n, e in results.items() if n not in FIXED_BUGS}
+        lines = (
+            f"{name},{verdict},{version}\n" for (name, version), verdict in sorted(rows.items())
+        )
+        CONFIRMATIONS_FILE.write_text("id,verdict,release\n" + "".join(lines))
     confirmed = {name: e.shown for name, e in results.items() if e.verdict is Verdict.CONFIRMED}
     reliable = {name for name, shown in confirmed.items() if shown >= 0.9 * options.tries}
     for title, names, counted in (

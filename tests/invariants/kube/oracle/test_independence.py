@@ -25,6 +25,7 @@ READS_A_FIELD = {
     "frozen",
     "is_deleting",
     "items_of",
+    "json_value",
     "key_of",
     "kind_named",
     "once",
