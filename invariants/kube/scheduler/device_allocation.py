@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import delivered_objects, is_up
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes, is_scheduler
+from wavetank.invariants.kube.scheduler.placement import pods_created_with_node_name
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.carried import text_of
 from wavetank.model.api.meta import is_deleting, key_of
@@ -188,15 +189,29 @@ def pod_is_bound_only_with_its_devices(
                 yield f"{about} has the device {min(far)}, which that node cannot reach"
 
 
-@transition("kube", source=_SOURCE, sees=(ApiEvent,), of=(CLAIM,), needs=_allocates_devices)
+@transition(
+    "kube",
+    source=_SOURCE,
+    sees=(ApiEvent,),
+    of=(CLAIM,),
+    ghosts=(pods_created_with_node_name,),
+    needs=_allocates_devices,
+)
 def claim_in_use_stays_allocated(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: Events
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: Events,
+    by_hand: frozenset[str],
 ) -> Iterator[str]:
-    """A claim keeps its devices while it is reserved for a bound pod that has not finished."""
-    for seen in (each for each in observed if each.verb == "updated"):
+    """A claim keeps its devices until the pods that were scheduled with it have finished."""
+    pods = [
+        e for e in _unfinished_pods(after) if e.spec.node_name and e.metadata.uid not in by_hand
+    ]
+    for seen in (each for each in observed if each.before and allocation_of(each.before)):
         if allocation_of(seen.obj) != allocation_of(seen.before):
-            for pod in _unfinished_pods(after):
-                if pod.spec.node_name and pod.metadata.uid in reserved_for(seen.before):
+            for pod in pods:
+                if any(claim == seen.before for _, claim in devices.claims_of(before, pod)):
                     yield (
                         f"{seen.by} deallocated ResourceClaim {seen.key}, although pod "
                         f"{key_of(pod)} uses it on node {pod.spec.node_name}"

@@ -87,8 +87,9 @@ def test_a_binding_without_usable_devices_is_caught():
 def test_deallocation_under_a_running_pod_is_caught():
     check, used = devices.claim_in_use_stays_allocated, claim("shared", GPU1, pod=P1)
     finished = evolve(BOUND, status=evolve(P1.status, phase="Succeeded"))
-    assert "uses it on node n1" in said_of_write(check, claim("shared"), [used, BOUND])
-    assert not said_of_write(check, claim("shared"), [used, finished])
+    assert "uses it on node n1" in said_of_write(check, claim("shared"), [used, BOUND], ())
+    assert said_of_write(check, claim("shared"), [claim("shared", GPU1), BOUND], ())
+    assert not said_of_write(check, claim("shared"), [used, finished], ())
 
 
 def test_a_reservation_for_a_finished_or_replaced_pod_is_caught():
