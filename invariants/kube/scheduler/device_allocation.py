@@ -32,7 +32,7 @@ from wavetank.model.world import Action
 _SOURCE = "Kubernetes documentation: Dynamic Resource Allocation"
 _VERSIONED = (CLASS, SLICE, Node.kind)
 
-_MAX_LATE_RESERVATIONS = 2
+_MAX_LATE_GRANTS = 2
 """One each from the scheduler and the controller, which may not yet know that the pod has ended."""
 
 Events = tuple[ApiEvent, ...]
@@ -44,8 +44,8 @@ def _allocates_devices(plane: ControlPlane) -> bool:
 
 
 @depends_on("processes")
-def _is_allocator_up(plane: ControlPlane) -> bool:
-    return _allocates_devices(plane) and is_up(plane, SCHEDULER_PROCESS)
+def _is_scheduler_up(plane: ControlPlane) -> bool:
+    return is_up(plane, SCHEDULER_PROCESS)
 
 
 def _initial_versions(plane: ControlPlane) -> tuple[Any, ...]:
@@ -53,21 +53,26 @@ def _initial_versions(plane: ControlPlane) -> tuple[Any, ...]:
     return tuple(each for kind in kinds for each in plane.objects(kind))
 
 
-@ghost("kube", start=_initial_versions, sees=(ApiEvent,), of=_VERSIONED)
+@ghost("kube", start=_initial_versions, sees=(ApiEvent,), of=_VERSIONED, needs=_allocates_devices)
 def device_inventory_versions(
     versions: tuple[Any, ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> tuple[Any, ...]:
     """Every version of each class, slice and node. A scheduler may act on an old one."""
-    is_new = _allocates_devices(after) and seen.kind in _VERSIONED and seen.obj not in versions
+    is_new = seen.kind in _VERSIONED and seen.obj not in versions
     return (*versions, seen.obj) if is_new else versions
 
 
-@ghost("kube", start=lambda plane: frozenset[tuple[str, str]](), when=_is_allocator_up)
+@ghost(
+    "kube",
+    start=lambda plane: frozenset[tuple[str, str]](),
+    when=_is_scheduler_up,
+    needs=_allocates_devices,
+)
 def allocations_missed_at_restart(
     missed: frozenset[tuple[str, str]], before: ControlPlane, seen: None, after: ControlPlane
 ) -> frozenset[tuple[str, str]]:
     """Each claim's UID and device that a restarted scheduler's first list does not show."""
-    if not _is_allocator_up(after):
+    if not _is_scheduler_up(after):
         return missed
     stored, listed = (
         {(e.metadata.uid, d) for e in some if e.kind == CLAIM for d in devices.exclusive_devices(e)}
@@ -218,16 +223,23 @@ def claim_in_use_stays_allocated(
                     )
 
 
-@ghost("kube", start=lambda plane: (), sees=(ApiEvent,), of=(CLAIM,))
-def late_reservations(
-    made: tuple[tuple[str, str], ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+@ghost("kube", start=lambda plane: (), sees=(ApiEvent,), of=(CLAIM,), needs=_allocates_devices)
+def claims_given_to_finished_pods(
+    given: tuple[tuple[str, str], ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> tuple[tuple[str, str], ...]:
-    """The UIDs of the claim and the pod, each time that one is reserved for a finished pod."""
-    if seen.kind != CLAIM or seen.verb != "updated":
-        return made
-    added = reserved_for(seen.obj).keys() - reserved_for(seen.before).keys()
-    finished = (each.metadata.uid for each in after.objects(Pod.kind) if is_terminal(each))
-    return (*made, *((seen.uid, uid) for uid in finished if uid in added))
+    """A finished pod's UID and a claim's name or name prefix, for each time it was given that."""
+    return (*given, *_late_grants(after, seen)) if seen.kind == CLAIM else given
+
+
+def _late_grants(plane: ControlPlane, seen: ApiEvent) -> list[tuple[str, str]]:
+    """Return an entry for each finished pod for which a write creates or reserves the claim."""
+    metadata = seen.obj.metadata
+    if seen.verb == "created":
+        uids = {each.uid for each in metadata.owner_references}
+    else:
+        uids = reserved_for(seen.obj).keys() - reserved_for(seen.before or seen.obj).keys()
+    finished = (each.metadata.uid for each in plane.objects(Pod.kind) if is_terminal(each))
+    return [(uid, metadata.generate_name or metadata.name) for uid in finished if uid in uids]
 
 
 @transition(
@@ -235,21 +247,22 @@ def late_reservations(
     source=_SOURCE,
     sees=(ApiEvent,),
     of=(CLAIM,),
-    ghosts=(late_reservations,),
+    ghosts=(claims_given_to_finished_pods,),
     needs=_allocates_devices,
 )
-def claim_is_not_reserved_again_for_finished_pod(
+def finished_pod_stops_getting_claims(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
     observed: Events,
-    made: tuple[tuple[str, str], ...],
+    given: tuple[tuple[str, str], ...],
 ) -> Iterator[str]:
-    """A claim is not reserved again and again for a pod that has finished."""
+    """A claim is not reserved or created again and again for a pod that has finished."""
     for seen in observed:
-        for uid, name in reserved_for(seen.obj).items():
-            if (count := made.count((seen.uid, uid))) > _MAX_LATE_RESERVATIONS:
-                yield f"{seen.by} has reserved {seen.key} {count} times for the finished pod {name}"
+        for grant in _late_grants(after, seen):
+            if (count := given.count(grant)) > _MAX_LATE_GRANTS:
+                verb = "created" if seen.verb == "created" else "reserved"
+                yield f"{seen.by} has {verb} a claim {count} times for a finished pod: {seen.key}"
 
 
 def _unfinished_pods(plane: ControlPlane) -> list[Pod]:

@@ -7,7 +7,7 @@ from wavetank.generation.subjects import all_subjects
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.kube.scheduler import device_allocation as devices
-from wavetank.model.api.kinds import store_key_of
+from wavetank.model.api.kinds import owner_of, store_key_of
 from wavetank.model.api.meta import Unread, key_of
 from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.observed import ApiEvent, Bound
@@ -99,14 +99,25 @@ def test_a_reservation_for_a_finished_or_replaced_pod_is_caught():
     assert list(check(holding(used, evolve(P1, metadata=evolve(P1.metadata, uid="new")))))
 
 
-def test_repeated_reservations_for_a_finished_pod_are_caught():
-    check, used = (
-        devices.claim_is_not_reserved_again_for_finished_pod,
-        claim("shared", GPU1, pod=P1),
-    )
-    once = ((used.metadata.uid, P1.metadata.uid),)
-    assert not said_of_write(check, used, [], once)
-    assert "3 times for the finished pod p1" in said_of_write(check, used, [], once * 3)
+@pytest.mark.parametrize(("verb", "word"), [("updated", "reserved"), ("created", "created")])
+def test_claims_that_a_finished_pod_keeps_getting_are_caught(verb, word):
+    old, new = claim("shared", GPU1), claim("shared", GPU1, pod=P1)
+    if verb == "created":
+        owned = evolve(old.metadata, owner_references=(owner_of(P1),))
+        old, new = None, evolve(claim("shared"), metadata=owned)
+    seen = ApiEvent(verb, new.kind, key_of(new), "uid", 99, "controller", new, old, None, 0)
+
+    def said(phase, times):
+        plane, given = holding(evolve(BOUND, status=evolve(P1.status, phase=phase))), ()
+        for _ in range(times):
+            given = devices.claims_given_to_finished_pods.fold(given, plane, seen, plane)
+        return " ".join(
+            devices.finished_pod_stops_getting_claims(plane, None, plane, (seen,), given)
+        )
+
+    assert f"{word} a claim 3 times" in said("Succeeded", 3)
+    assert not said("Succeeded", 2)
+    assert not said("Running", 3)
 
 
 def test_an_allocation_that_no_pod_uses_or_waits_for_is_caught():
