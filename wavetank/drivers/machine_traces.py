@@ -90,7 +90,7 @@ def _build_trace(failure: Failure, defect: str | None) -> Trace:
         config=run.config,
         actions=actions,
         invariant=failure.name,
-        evidence=_evidence(failure),
+        evidence=evidence_of(failure),
         defect=defect,
         verdict="violated" if run.calm is None or not failure.is_built_in else run.calm.verdict,
         digests=state_digests(run.layer, run.config, actions),
@@ -121,7 +121,7 @@ def _objects_read(failure: Failure) -> tuple[str, ...]:
     return ()
 
 
-def _evidence(failure: Failure) -> tuple[str, ...]:
+def evidence_of(failure: Failure) -> tuple[str, ...]:
     """Return the failing line of the user's code, and the start of the exception's message."""
     error = failure.error
     if isinstance(error, InvariantViolation):
@@ -154,7 +154,7 @@ def _record_call(span: Span, home: str) -> RuleCall:
     return RuleCall(call.rule, text, dump_arguments(call.arguments, home), span.start, span.stop)
 
 
-def _script_of(trace: Trace, record: MachineRecord, machine: Any) -> Script:
+def script_of(trace: Trace, record: MachineRecord, machine: Any) -> Script:
     """Rebuild a trace's script. A call of a missing rule is replaced by its recorded actions."""
     entries: list[Action | Call] = []
     position, names = record.start, machine.own_names()
@@ -182,12 +182,12 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
             "restore it, or delete the trace"
         )
     try:
-        script = _script_of(trace, record, machine)
-        failure, run, skipped = _in_hypothesis_test(lambda: machine.replay_script(script))
+        script = script_of(trace, record, machine)
+        failure, run, skipped = in_hypothesis_test(lambda: machine.replay_script(script))
     except InvalidScript as error:
         return ReplayResult("not_enabled", 0, str(error))
     if failure is not None:
-        evidence = _evidence(failure)
+        evidence = evidence_of(failure)
         found = (
             run.findings
             if failure.is_built_in
@@ -207,8 +207,8 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
 def shrink_on_machine(machine: Any, trace: Trace) -> Trace:
     """Return the shortest form of a trace that still fails on its machine class."""
     assert trace.machine is not None
-    script = _script_of(trace, trace.machine, machine)
-    failure = _in_hypothesis_test(lambda: machine.shrink_script(script))
+    script = script_of(trace, trace.machine, machine)
+    failure = in_hypothesis_test(lambda: machine.shrink_script(script))
     return trace if failure is None else getattr(failure.error, "wavetank_trace", trace)
 
 
@@ -242,7 +242,7 @@ def _judge_clean_run(
     return ReplayResult("holds", len(run.actions), why, is_partial=is_partial)
 
 
-def _in_hypothesis_test(work: Callable[[], T]) -> T:
+def in_hypothesis_test(work: Callable[[], T]) -> T:
     """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``."""
     if currently_in_test_context():
         return work()

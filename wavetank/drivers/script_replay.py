@@ -72,7 +72,7 @@ def follow(
         machine._check_own_invariants()
         for entry in (*_missing_initializers(machine, script), *script.entries):
             if isinstance(entry, Call):
-                done = _repeat_call(machine, entry, bundles)
+                done = repeat_call(machine, entry, bundles)
             elif done := why_not_enabled(machine.tank.layer, machine.tank.world, entry) is None:
                 machine._advance(entry)
             if not done:
@@ -119,7 +119,7 @@ def _missing_initializers(machine: ScriptedMachine[Any], script: Script) -> Iter
         yield Call(name, {})
 
 
-def _repeat_call(machine: ScriptedMachine[Any], call: Call, bundles: dict[str, list[Any]]) -> bool:
+def repeat_call(machine: ScriptedMachine[Any], call: Call, bundles: dict[str, list[Any]]) -> bool:
     """Repeat a call if Hypothesis could make it now. Return whether it was made."""
     rule = machine._definitions.rules[call.rule]
     if set(call.arguments) != set(rule.arguments):

@@ -278,6 +278,9 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         except BaseException:
             self._clean_up()
             raise
+        self._tear_down()
+
+    def _tear_down(self) -> None:
         self._running, self._in_call, self._is_ending = "teardown", True, True
         self._has_torn_down = True
         type(self).teardown(self)
@@ -431,6 +434,7 @@ def _judged(machine: type[ScriptedMachine[Any]], run_test: Any) -> Any:
         with machine._whole_test():
             run_test(case)
 
+    vars(run)["wavetank_machine"] = machine
     return run
 
 

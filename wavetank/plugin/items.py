@@ -24,6 +24,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
 from wavetank.plugin.project import import_project_tests
+from wavetank.plugin.real import confirmation_of
 from wavetank.report.hunt_summary import format_covered, format_hunt_summary
 from wavetank.report.terminal import STALE_TRACE_ADVICE, format_counterexample, replay_command
 from wavetank.support.errors import BadInput
@@ -239,6 +240,7 @@ class HuntItem(pytest.Item):
             lines = []
             for trace in result.traces:
                 lines += format_with_headline(trace)
+                lines += [] if result.interrupted else confirmation_of(self.config, trace)
                 if self.order.shows_harm and not result.interrupted:
                     lines += report_harm(self, trace, self.folder)
             raise UnexpectedResult("\n".join(lines))

@@ -64,7 +64,7 @@ def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
         HuntRequest.of(
             world=each,
             budget=_budget_of(config),
-            seed=_number_of(config, "seed") or 0,
+            seed=number_of(config, "seed") or 0,
             driver=driver,
             restrictions=restrictions,
             defect=defect,
@@ -74,7 +74,7 @@ def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
     ]
 
 
-def _number_of(config: pytest.Config, name: str) -> int | None:
+def number_of(config: pytest.Config, name: str) -> int | None:
     text = get_setting(config, name)
     try:
         return None if text is None else int(text)
@@ -105,5 +105,5 @@ def _restrictions_of(config: pytest.Config) -> Restrictions:
         bool(get_setting(config, "start_converged")),
         None if faults is None else parse_fault_limits(faults),
         None if operations is None else parse_names(operations),
-        _number_of(config, "max_user_operations"),
+        number_of(config, "max_user_operations"),
     )

@@ -47,6 +47,8 @@ OPTIONS = {
     "max-user-operations": ("N", "Allow at most N user operations per run"),
     "seed": ("N", "Seed the hunts (default 0)"),
     "save": ("DIR", "Save counterexamples in this folder (default traces; 'no' saves none)"),
+    "real": ("DIR", "Run each KubeMachine with the Kubernetes binaries in this folder"),
+    "confirm": ("DIR", "Confirm each counterexample with the Kubernetes binaries in this folder"),
 }
 OLD_OPTIONS = {"world": "model", "layer": "model", "budget": "timeout or tank_steps"}
 """Hidden options of earlier releases, with their replacements."""
@@ -91,6 +93,22 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
 
 
 @pytest.hookimpl(tryfirst=True)
+def pytest_cmdline_main(config: pytest.Config) -> int | None:
+    """Start again with ``--tank-real=DIR`` if a separate ``DIR`` is outside the working folder.
+
+    pytest chooses its rootdir before it knows the option, and takes that folder for a test path. It
+    would ignore the project's configuration, and save traces among the binaries.
+    """
+    given = config.invocation_params
+    args = list(map(str, given.args))
+    for at in reversed(range(1, len(args))):
+        is_folder = args[at - 1] in ("--tank-real", "--tank-confirm")
+        if is_folder and not (given.dir / args[at]).resolve().is_relative_to(given.dir.resolve()):
+            args[at - 1 : at + 1] = ["=".join(args[at - 1 : at + 1])]
+    return pytest.main(args, list(given.plugins or ())) if len(args) < len(given.args) else None
+
+
+@pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Load the user's extensions before collection.
 
@@ -105,18 +123,24 @@ def pytest_configure(config: pytest.Config) -> None:
     names += [*config.getoption("tank_with"), *config.getoption("tank_invariants")]
     hunts = any(config.getoption(f"tank_{name}") for name in HUNT_OPTIONS)
     config.stash[_HUNTS_KEY] = []
-    if not (names or hunts):
+    if not (names or hunts or _uses(config, "real") or _uses(config, "confirm")):
         return
     from wavetank.extensions import load_extensions
     from wavetank.plugin.options import requested_hunts
+    from wavetank.plugin.real import find_releases
     from wavetank.support.errors import BadInput
 
     try:
         load_extensions(names)
+        find_releases(config)
         if hunts:
             config.stash[_HUNTS_KEY] = requested_hunts(config)
     except BadInput as error:
         raise pytest.UsageError(str(error)) from None
+
+
+def _uses(config: pytest.Config, name: str) -> bool:
+    return bool(config.getoption(f"tank_{name}") or config.getini(f"tank_{name}"))
 
 
 def _from_root(config: pytest.Config, name: str) -> str:
@@ -204,6 +228,10 @@ def tank_simulation(request: pytest.FixtureRequest) -> Generator[Simulate, None,
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
     """Fail a test whose machines tested nothing, however it ran them."""
+    if _uses(item.config, "real"):
+        from wavetank.plugin.real import make_real
+
+        make_real(item)
     yield
     if statistics := sys.modules.get("wavetank.stateful.statistics"):
         if simulations := sys.modules.get("wavetank.plugin.simulations"):
@@ -221,6 +249,8 @@ def pytest_runtest_makereport(
         for totals in statistics.take_totals():
             if totals.runs:
                 lines = totals.describe(is_verbose=item.config.get_verbosity() > 0)
+                if _uses(item.config, "real") and not totals.is_real:
+                    lines.append("  no component was real: --tank-real runs KubeMachine.TestCase")
                 item.user_properties.append(("wavetank hunt", "\n".join(lines)))
         report.user_properties = list(item.user_properties)
     if call.excinfo is not None and "wavetank.invariants.invariant" in sys.modules:

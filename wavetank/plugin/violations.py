@@ -11,6 +11,7 @@ from wavetank.invariants.invariant import InvariantViolation, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.plugin.items import format_with_headline, report_harm, save_counterexample
 from wavetank.plugin.options import trace_folder_of
+from wavetank.plugin.real import confirmation_of
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.support.errors import BadInput
@@ -56,7 +57,7 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
     folder = trace_folder_of(item.config)
     save_counterexample(item, trace, folder)
     harm = report_harm(item, trace, folder) if _shows_harm(trace) else []
-    return "\n".join([*format_with_headline(trace), *harm])
+    return "\n".join([*format_with_headline(trace), *confirmation_of(item.config, trace), *harm])
 
 
 def _shows_harm(trace: Trace) -> bool:

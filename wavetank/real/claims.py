@@ -25,7 +25,8 @@ from wavetank.real.reenactment import process_of
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.run import Run
 from wavetank.support.errors import BadInput, did_you_mean
-from wavetank.traces.replay import ReplayStep, defect_of, replay_steps
+from wavetank.traces.machines import machine_check
+from wavetank.traces.replay import ReplayStep, defect_of, machine_of, replay_steps
 from wavetank.traces.trace import Trace
 from wavetank.worlds import model_named
 
@@ -72,8 +73,8 @@ def claim_of(trace: Trace, components: Sequence[str] = ()) -> Claim:
         raise CannotJudge(f"it is a trace of the {trace.model} model: {why}")
     if trace.verdict == "held":
         raise CannotJudge("the trace has no violation")
-    if trace.is_own_check:
-        raise CannotJudge("a machine's own methods cannot be re-enacted; use @always instead")
+    if trace.is_own_check and trace.invariant not in machine_of(trace).own_names():
+        raise CannotJudge(f"its machine has no invariant or rule {trace.invariant!r} any more")
     bug = None if isinstance(defect, Anomaly) else defect
     modules = [e.module for e in bug.replaces] + [e.module for e in bug.edits] if bug else []
     if bug and not any(each.startswith(_REPLACEABLE_CODE) for each in modules):
@@ -85,8 +86,11 @@ def claim_of(trace: Trace, components: Sequence[str] = ()) -> Claim:
             raise CannotJudge("the initial state violates it, before any component has acted")
         if not moments or not moments[-1].findings:
             raise CannotJudge("the trace no longer replays; try `wavetank replay --rebase`")
-        own = invariant_named(model, trace.invariant, trace.defect)
-        is_public = own.is_public and judges_real_components(own)
+        if trace.is_own_check:
+            own, is_public = machine_check(trace.invariant), True
+        else:
+            own = invariant_named(model, trace.invariant, trace.defect)
+            is_public = own.is_public and judges_real_components(own)
         decides = own if is_public else _violated_guarantee(trace, model)
         chosen = _choose_components(trace, model, decides or own, moments, components)
     return Claim(trace, model, tuple(steps), trace.config.warm_up, bug, decides, chosen)

@@ -26,6 +26,7 @@ from wavetank.model.cluster.real_components import CompareReleases, IssueRequest
 from wavetank.real.claims import Claim, claim_of
 from wavetank.real.cluster import completed_config
 from wavetank.real.component import CannotJudge
+from wavetank.real.machine_turns import enact_on_machine
 from wavetank.real.recovery import recover
 from wavetank.real.reenactment import Control, Reenactment, Schedule, schedules_for, seconds_of
 from wavetank.real.releases import Release
@@ -212,7 +213,10 @@ class _Judge:
             run.warm_up(claim.warm_up, self._checker)
             began, is_early = len(run.actions), bool(run.findings)
             actor = Reenactment(run, claim.last, schedule, control)
-            evidence = self._enact(run, actor, is_liveness)
+            if claim.trace.is_own_check:
+                evidence = enact_on_machine(claim.trace, claim.steps, run, actor, control)
+            else:
+                evidence = self._enact(run, actor, is_liveness)
         if run.why_real_time and needs_time:
             raise CannotJudge(
                 f"it needs timers, and there is no controlled clock: {run.why_real_time}"

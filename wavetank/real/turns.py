@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.model.cluster.cluster import ControlPlane
@@ -22,7 +24,7 @@ class TurnRun(RealRun):
     """A run in which a program's turn includes its short timers, as the model's turn would.
 
     With ``in_bursts``, a turn also leaves the events of its own writes for the next one. It checks
-    nothing until :meth:`warm_up`.
+    nothing until :meth:`warm_up`. ``after_step`` is given each step and the state before it.
     """
 
     def __init__(
@@ -35,6 +37,7 @@ class TurnRun(RealRun):
     ) -> None:
         super().__init__(Checker.of(model, ()), config, release, in_bursts=in_bursts)
         self._instant = self.world.clock, self.world.store.revision
+        self.after_step: Callable[[ControlPlane, Action], None] = lambda before, action: None
 
     def warm_up(self, rounds: int, checker: Checker[ControlPlane]) -> None:
         """Take the model's warm-up rounds, and then begin to check with ``checker``."""
@@ -54,7 +57,9 @@ class TurnRun(RealRun):
         if isinstance(action, CatchUp) and action.process in self.components:
             self._take_turn(action.process)
         else:
+            before = self.world
             super().take(row, action)
+            self.after_step(before, action)
         return self.findings
 
     def _take_turn(self, name: ProcessName) -> None:

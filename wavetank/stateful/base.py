@@ -26,6 +26,7 @@ from wavetank.model.world import Action, Row
 from wavetank.runs.calm import run_calm_phase
 from wavetank.runs.run import Run, why_not_enabled
 from wavetank.stateful.budgets import grant_fault
+from wavetank.stateful.real_steps import Turns
 from wavetank.stateful.setup import Setup, set_up, without_checks
 from wavetank.stateful.statistics import (
     Requests,
@@ -130,7 +131,9 @@ class ModelMachine(ScriptedMachine[W]):
                 stack.enter_context(put_back(defect_named(self.defect)))
         self._setup = shared = self._setup_for(getattr(context, "wrapped_test", None))
         self._opening: tuple[Action, ...] = ()
-        if shared.generates is not None:
+        if isinstance(self._start, Turns):
+            self._setup = attrs.evolve(shared, start=self._start.begin(shared), known=self._start)
+        elif shared.generates is not None:
             self._starts = self._starts_for(shared)
             if self._start is None and context is not None and not self._is_replay:
                 skip_own_constants()

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import precondition, rule
 
+from wavetank.drivers.machine_traces import in_hypothesis_test
 from wavetank.drivers.scripts import Failure
 from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
@@ -22,6 +23,7 @@ from wavetank.model.world import Action
 from wavetank.runs.fair_schedule import FairSchedule
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.kubectl import Kubectl
+from wavetank.stateful.real_steps import RealSchedule, replay_recorded
 from wavetank.stateful.timelines import MachineTimelines
 from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import fault_named
@@ -31,6 +33,8 @@ if TYPE_CHECKING:
     from wavetank.model.etcd.cluster import EtcdState  # noqa: F401
     from wavetank.model.raft.group.group import RaftGroup  # noqa: F401
     from wavetank.model.worlds.full_world import FullState  # noqa: F401
+    from wavetank.traces.replay import ReplayResult
+    from wavetank.traces.trace import Trace
 
 W = TypeVar("W")
 
@@ -110,7 +114,8 @@ class ClusterMachine(ModelMachine[W]):
     def __init__(self) -> None:
         users_own = vars(self).keys() - {"_construct"}
         super().__init__()
-        self._fair_schedule = FairSchedule(self.tank.layer, lambda: self.tank.world)
+        schedule = RealSchedule if plane_of(self.state).config.real_components else FairSchedule
+        self._fair_schedule = schedule(self.tank.layer, lambda: self.tank.world)
         self._fair_schedule.outages.durations = self._setup.fault_seconds
         self._waits_left = MAX_WAITS
         self._built_in_attributes = {
@@ -127,6 +132,13 @@ class ClusterMachine(ModelMachine[W]):
             cls.faults is not None and has_own_code
         )
         return is_fair if cls.fair_time is None else cls.fair_time
+
+    @classmethod
+    def replay_trace(cls, trace: Trace) -> ReplayResult:
+        """Replay a trace that this class saved, with its present options and manifests."""
+        if trace.has_real_components:
+            return in_hypothesis_test(lambda: replay_recorded(cls, trace))
+        return super().replay_trace(trace)
 
     @property
     def kubectl(self) -> Kubectl:

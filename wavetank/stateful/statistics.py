@@ -77,6 +77,7 @@ class Totals:
     - ``timeouts``: the number of ``converge`` and ``run_until`` calls that returned False.
     - ``has_assertions``: whether it has rules or a ``teardown``, which may assert something.
     - ``has_failed``: whether the test has failed, so that what it covered does not matter.
+    - ``is_real``: whether its runs had real components.
     """
 
     machine: str
@@ -102,6 +103,7 @@ class Totals:
     timeouts: Counter[str] = field(factory=Counter)
     has_assertions: bool = False
     has_failed: bool = False
+    is_real: bool = False
 
     def describe(self, *, is_verbose: bool = False) -> list[str]:
         """Return the summary line, and then the details and notes."""
@@ -225,6 +227,7 @@ def totals_of(machine: Any, setup: Setup) -> Totals:
             unevaluated=set(names),
             own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
             has_assertions=machine._has_assertions(),
+            is_real=bool(getattr(setup.start.config, "real_components", ())),
         )
     return _totals[machine]
 

@@ -94,7 +94,7 @@ class _Picker(st.DataObject):
         return list(interleave(map(vary, range(len(self._picks), len(self._widths)))))
 
 
-class _MachineSubject(Subject):
+class MachineSubject(Subject):
     """A new instance of a machine, with its own rules and invariants."""
 
     def __init__(self, machine: ClusterMachine[Any], known: StepCache) -> None:
@@ -261,7 +261,7 @@ def _attempt(
     machine = another_instance(original, Script((), fair_time=original._fair_time))
     try:
         with suppress(UnsatisfiedAssumption, InvalidScript):
-            task(_MachineSubject(machine, known))
+            task(MachineSubject(machine, known))
     except BaseException as error:
         if not is_failure(error):
             raise

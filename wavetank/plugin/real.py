@@ -1,0 +1,67 @@
+"""``--tank-real`` and ``--tank-confirm``: machines and counterexamples with real components."""
+
+from __future__ import annotations
+
+from functools import partial
+from importlib.util import find_spec
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from wavetank.plugin.options import get_setting, number_of
+from wavetank.support.errors import BadInput
+
+if TYPE_CHECKING:
+    from wavetank.real.releases import Release
+    from wavetank.traces.trace import Trace
+
+_RELEASES = pytest.StashKey[dict[str, "Release"]]()
+
+
+def find_releases(config: pytest.Config) -> None:
+    """Find the binaries that the two options name. Raises ``BadInput``."""
+    from wavetank.real.releases import find_release
+
+    releases = config.stash[_RELEASES] = {}
+    for name in filter(partial(get_setting, config), ("real", "confirm")):
+        folder = config.getoption(f"tank_{name}") or config.getini(f"tank_{name}")
+        if not config.getoption(f"tank_{name}") and not folder.startswith("~"):
+            folder = config.rootpath / folder
+        try:
+            releases[name] = find_release(folder)
+        except BadInput as error:
+            raise BadInput(f"--tank-{name}: {error}") from None
+        if find_spec("h11") is None:
+            raise BadInput(f'--tank-{name} needs the h11 package: pip install "wavetank[serve]"')
+    number_of(config, "seed")
+
+
+def make_real(item: Any) -> None:
+    """Replace the test of a ``KubeMachine`` by its runs with real components."""
+    release = item.config.stash.get(_RELEASES, {}).get("real")
+    machine = getattr(getattr(item, "obj", None), "wavetank_machine", None)
+    if release is None or machine is None:
+        return
+    from wavetank.real.machine_test import RANDOM_RUNS, run_machine
+    from wavetank.stateful import KubeMachine
+
+    if not issubclass(machine, KubeMachine) or machine.model != KubeMachine.model:
+        return
+    for option in ("defect", "clusters"):
+        if getattr(machine, option) is not None:
+            pytest.skip(f"--tank-real cannot run a machine that sets `{option}`")
+    examples = item.cls.settings.max_examples
+    runs = RANDOM_RUNS if examples == machine.default_examples else examples
+    item.obj = partial(run_machine, machine, release, number_of(item.config, "seed") or 0, runs)
+
+
+def confirmation_of(config: pytest.Config, trace: Trace) -> list[str]:
+    """Return the lines of a counterexample's verdict, or none without ``--tank-confirm``."""
+    if (release := config.stash.get(_RELEASES, {}).get("confirm")) is None:
+        return []
+    from wavetank.real.confirm import confirm
+
+    try:
+        return confirm(trace, release).describe()
+    except BadInput as error:
+        return [f"cannot be judged on Kubernetes {release.version}: {error}"]

@@ -1,0 +1,192 @@
+"""Runs of a machine in which real programs take part, and their replay without the programs.
+
+Such a run follows a timeline. Each step of the machine becomes a *turn*: the step and the programs'
+reactions. A trace has the timeline and the length of each turn, so the same code can play it again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from attrs import evolve
+from hypothesis.errors import UnsatisfiedAssumption
+
+from wavetank.drivers.machine_traces import evidence_of
+from wavetank.drivers.script_replay import replaying
+from wavetank.drivers.scripts import Failure, InvalidScript, Script, is_failure
+from wavetank.drivers.step_cache import StepCache
+from wavetank.invariants.applicability import judges_real_components
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.failures import CrashNode, CutNode
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.digest import digester
+from wavetank.model.world import Action, Row
+from wavetank.runs.fair_schedule import MIN_SECONDS, FairSchedule
+from wavetank.runs.run import Run
+from wavetank.stateful.timelines import MachineSubject
+from wavetank.timelines.playback import disturb, play_out
+from wavetank.timelines.timeline import Disturbance, Timeline
+from wavetank.traces.machines import machine_check
+from wavetank.traces.replay import ReplayResult
+from wavetank.traces.trace import Trace
+
+if TYPE_CHECKING:
+    from wavetank.stateful.machines import ClusterMachine
+    from wavetank.stateful.setup import Setup
+
+T = TypeVar("T")
+
+PLAY_OUT_SECONDS = 60
+"""The time for which effects play out, unless a node is lost and its pods must be evicted."""
+
+
+class RealSchedule(FairSchedule):
+    """A fair schedule that skips no time, because no state shows the timers of a real program."""
+
+    def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
+        """Yield the steps of a fixed time, and then those until ``waits_until``."""
+        has_lost_node = any(isinstance(e, CrashNode | CutNode) for e in self.outages.held.values())
+        yield from self.run_for(MIN_SECONDS if has_lost_node else PLAY_OUT_SECONDS)
+        yield from self.run_for(max(waits_until() - self._plane.clock, 0))
+
+    def _tick(self, seconds: int) -> PassTime:
+        return super()._tick(min(seconds, SECONDS_PER_ROUND))
+
+
+class Turns(StepCache):
+    """Takes the steps of one machine in place of its step cache, and caches nothing."""
+
+    def begin(self, setup: Setup) -> Run[Any]:
+        """Return the run after its warm-up, given the machine's set-up for the model."""
+        raise NotImplementedError
+
+    def recover(self, run: Run[Any]) -> None:
+        """Take the recovery phase as one turn."""
+        raise NotImplementedError
+
+    def derive(self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
+        """Return ``make()``."""
+        return make()
+
+
+class _RecordedTurns(Turns):
+    def __init__(self, trace: Trace) -> None:
+        super().__init__()
+        self._trace, self._lengths = trace, iter(turns_of(trace))
+
+    def begin(self, setup: Setup) -> Run[Any]:
+        if manifests_digest(setup) != self._trace.made_by.get("objects"):
+            raise InvalidScript("the manifests have changed")
+        self.recover(run := Run(setup.start.layer, self._trace.config, setup.unchecked))
+        checker = checker_for_real(setup)
+        readings, findings = checker.start(run.world)
+        run.use_checker(checker, readings)
+        run.set_outcome(findings)
+        return run
+
+    def take(self, run: Run[Any], row: Row[Any], action: Action) -> None:
+        start = len(run.actions)
+        self.recover(run)
+        if not isinstance(action, CatchUp) and run.actions[start : start + 1] != [action]:
+            raise InvalidScript(f"{action.sentence()}: the trace has another step here")
+
+    def recover(self, run: Run[Any]) -> None:
+        if (length := next(self._lengths, None)) is None:
+            raise InvalidScript("the run goes on beyond the recorded requests")
+        stop = len(run.actions) + length
+        if not run.follow(self._trace.actions[len(run.actions) : stop]) and len(run.actions) < stop:
+            raise InvalidScript("a recorded step is no longer possible")
+
+
+def turns_of(trace: Trace) -> list[int]:
+    """Return the lengths of a trace's turns, of which the first is the warm-up."""
+    return [int(each) for each in trace.made_by.get("turns", "").split() if each.isdecimal()]
+
+
+def manifests_digest(setup: Setup) -> str:
+    """Return a digest of the objects with which a machine begins."""
+    return digester()(setup.start.config.objects)
+
+
+def checker_for_real(setup: Setup) -> Checker[Any]:
+    """Return a checker of those of a machine's declared invariants that can judge a program."""
+    start = setup.start
+    return Checker.of(start.layer, filter(judges_real_components, start.checker.invariants))
+
+
+def instance_with(machine: type[ClusterMachine[Any]], turns: Turns) -> ClusterMachine[Any]:
+    """Return a new instance of a machine whose steps ``turns`` takes."""
+    machine.setup_state()
+    with replaying(Script((), start=turns, fair_time=machine._wants_fair_time())):
+        return machine()
+
+
+def failure_in(machine: ClusterMachine[Any], work: Callable[[], None]) -> Failure | None:
+    """Do ``work`` on an instance and clean it up. Return the failure, if any."""
+    try:
+        with suppress(UnsatisfiedAssumption):
+            work()
+    except BaseException as error:
+        if not is_failure(error):
+            raise
+        return evolve(machine._failure(error), run=Run.resume(machine.tank), start=None, ends=False)
+    finally:
+        if not machine._has_torn_down:
+            machine._clean_up()
+    return None
+
+
+def finish(machine: ClusterMachine[Any], turns: Turns) -> None:
+    """Run the recovery phase and ``teardown``."""
+    turns.recover(machine.tank)
+    machine._is_checked = False
+    machine._check_own_invariants()
+    machine._running = ""
+    if machine._has_own_teardown():
+        machine.converge()
+    machine._tear_down()
+
+
+def play_plan(
+    machine: ClusterMachine[Any],
+    turns: Turns,
+    plan: Callable[[MachineSubject], Iterable[Disturbance]],
+) -> Failure | None:
+    """Play a plan to the end of ``teardown``. Entries that are not possible are skipped."""
+
+    def play() -> None:
+        subject = MachineSubject(machine, turns)
+        subject.begin(())
+        if subject.is_abandoned:
+            raise InvalidScript("an @initialize rule rejects its first arguments")
+        for each in plan(subject):
+            disturb(subject, each)
+        play_out(subject)
+        finish(machine, turns)
+
+    return failure_in(machine, play)
+
+
+def replay_recorded(machine: type[ClusterMachine[Any]], trace: Trace) -> ReplayResult:
+    """Replay a trace of ``--tank-real`` on its class. It never says that the invariant holds."""
+    turns, why, failure = _RecordedTurns(trace), "it no longer fails", None
+    try:
+        instance = instance_with(machine, turns)
+        timeline = Timeline.from_json(instance.tank.layer, trace.made_by.get("timeline", ""))
+        if timeline is None:
+            raise InvalidScript("its timeline cannot be read")
+        failure = play_plan(instance, turns, lambda _: (e for _, e in timeline.disturbances))
+    except InvalidScript as error:
+        why = str(error)
+    if failure is None:
+        advice = "real components would send other requests, so run `pytest --tank-real DIR` again"
+        return ReplayResult("not_enabled", 0, f"{why}; {advice}")
+    evidence = evidence_of(failure)
+    found = failure.run.findings or (Finding(machine_check(failure.name), evidence),)
+    outcome = "same" if failure.name == trace.invariant else "other"
+    return ReplayResult(outcome, len(failure.run.actions), "; ".join(evidence), found)
