@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 from importlib.util import find_spec
+from math import ceil
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -14,6 +15,9 @@ from wavetank.support.errors import BadInput
 if TYPE_CHECKING:
     from wavetank.real.releases import Release
     from wavetank.traces.trace import Trace
+
+EXAMPLES_PER_RUN = 20
+"""The ``max_examples`` that buy one random run with real components, which takes seconds."""
 
 _RELEASES = pytest.StashKey[dict[str, "Release"]]()
 
@@ -42,7 +46,7 @@ def make_real(item: Any) -> None:
     machine = getattr(getattr(item, "obj", None), "wavetank_machine", None)
     if release is None or machine is None:
         return
-    from wavetank.real.machine_test import RANDOM_RUNS, run_machine
+    from wavetank.real.machine_test import run_machine
     from wavetank.stateful import KubeMachine
 
     if not issubclass(machine, KubeMachine) or machine.model != KubeMachine.model:
@@ -50,8 +54,7 @@ def make_real(item: Any) -> None:
     for option in ("defect", "clusters"):
         if getattr(machine, option) is not None:
             pytest.skip(f"--tank-real cannot run a machine that sets `{option}`")
-    examples = item.cls.settings.max_examples
-    runs = RANDOM_RUNS if examples == machine.default_examples else examples
+    runs = ceil(item.cls.settings.max_examples / EXAMPLES_PER_RUN)
     item.obj = partial(run_machine, machine, release, number_of(item.config, "seed") or 0, runs)
 
 

@@ -46,9 +46,6 @@ from wavetank.variants.restrictions import USER_OPERATIONS, fault_label
 
 DRIVER = "pytest --tank-real"
 
-RANDOM_RUNS = 3
-"""The default number of runs that combine rules, faults and user operations."""
-
 MAX_SMALL_STEPS = 60
 """Most small steps that are taken until a fault or rule becomes possible."""
 
