@@ -76,3 +76,13 @@ def test_devices_need_both_components_and_release_1_34(component):
     assert sorted(config.real_components) == ["resourceclaim-controller", "scheduler"]
     assert missing_features(33, config) == ["DynamicResourceAllocation"]
     assert missing_features(34, config) == []
+
+
+def test_pod_collector_of_1_25_marks_disruptions_where_a_pod_outlives_its_deletion():
+    name, recipe = "pod-garbage-collector", {"subject": "pod_garbage_collection"}
+    held = completed_config(
+        build_cluster(recipe | {"pods": 3, "b.finalizer": True}).config, (name,)
+    )
+    assert gates_to_enable(name, 25, held) == ["PodDisruptionConditions"]
+    assert gates_to_enable(name, 26, held) == []
+    assert missing_features(24, cluster(recipe["subject"], name)) == []

@@ -49,6 +49,7 @@ FEATURES = (
     Feature("JobSuccessPolicy", 30, 31, _JOBS, '"successPolicy"'),
     Feature("JobTrackingWithFinalizers", 22, 25, "job", "^(Cron)?Job "),
     Feature("MaxUnavailableStatefulSet", 24, 37, _SETS, 'StatefulSet .*"maxUnavailable"'),
+    Feature("PodDisruptionConditions", 25, 26, "pod-garbage", '^Pod .*"finalizers"'),
     Feature("PodLifecycleSleepAction", 29, 30, _TEMPLATES, '"template".*"sleep": {'),
     Feature("ReadWriteOncePod", 22, 27, "scheduler|persistentvolume", '"ReadWriteOncePod"'),
     Feature("SidecarContainers", 28, 29, _TEMPLATES, r'"initContainers": \[[^]]*"Always"'),
