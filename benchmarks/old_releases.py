@@ -72,8 +72,6 @@ CASES = (
          "stateful_set_claims", "patch_object 4 data-web-1; settle; roll_out web:2"),
     Case("U130035", "1.32.2", "1.34.3", "namespace_deletion_removes_pods_first",
          "namespace_deletion", "timer 1; patch_object 1 shop/p; timer 1"),
-    Case("U132632", "1.32.2", "1.34.3", "gc_never_deletes_object_with_live_owner",
-         "owner_graph", "at config-garbage-collector:Delete:*; patch_object 4 default/b; at"),
     # These seeds were written for the bug.
     Case("U109058", "1.24.3", "1.29.4", COMPARISON,
          "autoscaler_behavior", "delete_object HorizontalPodAutoscaler"),
@@ -87,6 +85,9 @@ CASES = (
          "daemon_set", "hold become_ready; roll_out web:bad; settle; roll_out web:2"),
     Case("U132121", "1.32.2", "1.34.3", "workload_status_converges",
          "replica_set", "become_ready @0; settle; wait 1; release; settle; wait 4"),
+    # An older seed shows this only if the collector happens to take one of two dependents first.
+    Case("U132632", "1.32.2", "1.34.3", "gc_never_deletes_object_with_live_owner",
+         "owner_graph", "at config-garbage-collector:Delete:*; patch_object 4 default/b; settle"),
 )
 # fmt: on
 
