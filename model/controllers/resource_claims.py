@@ -19,8 +19,8 @@ from wavetank.model.sorts import ProcessName
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Do nothing. No key is ever enqueued."""
+    yield from ()
     return None
-    yield
 
 
 RESOURCE_CLAIMS = Controller(

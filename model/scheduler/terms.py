@@ -10,6 +10,7 @@ from functools import cached_property, lru_cache
 from typing import TypeAlias
 
 from wavetank.model.api.affinity import Affinity, PodAffinityTerm, namespace_selector_of
+from wavetank.model.api.label_keys import affinity_with_label_keys
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.frozen_map import FrozenMap
@@ -62,9 +63,20 @@ class Term:
 
 
 def terms_of(pod: Pod) -> tuple[Term, ...]:
-    """Return all of the pod's inter-pod affinity and anti-affinity terms."""
+    """Return all of the pod's inter-pod affinity and anti-affinity terms.
+
+    A planned pod, which no API server has given a generation, gets its label keys merged here.
+    """
     affinity, meta = pod.spec.affinity, pod.metadata
-    return () if affinity is None else _of_this(Same(affinity), meta.namespace)
+    if affinity is None:
+        return ()
+    shared = Same(affinity)
+    return _of_this(shared if meta.generation else _as_created(shared, meta.labels), meta.namespace)
+
+
+@lru_cache(maxsize=8192)
+def _as_created(affinity: Same[Affinity], labels: FrozenMap[str, str]) -> Same[Affinity]:
+    return Same(affinity_with_label_keys(affinity.it, labels))
 
 
 @lru_cache(maxsize=8192)

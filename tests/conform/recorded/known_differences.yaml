@@ -143,7 +143,7 @@
 - kubernetes: Leaves `desired-replicas` on a ReplicaSet that it does not scale, and stops rolling out.
   model: Updates it and continues.
   recordings:
-    fresh/workloads: {deployments-annotated-for-this-size-0007: [1], deployments-recreate-midway-0000: [4]}
+    fresh/workloads: {deployments-annotated-for-this-size-0007: [1]}
 - kubernetes: Does not wake a Recreate Deployment for its last old pod while a failed pod remains.
   model: Wakes it.
   recordings:

@@ -127,6 +127,14 @@ def test_what_follows_an_append_is_not_acknowledged() -> None:
     assert said("raft_follower_acks_only_entries_matching_leader", *wrong)
 
 
+def test_an_append_below_the_commit_index_is_answered_with_that_index() -> None:
+    follower = member(2, term=2, log=log_of(1, 2), commit=2, leader=1)
+    old, too_low = Message(Type.APP, 1, 2, 2, 1, 1), Message(Type.APP_RESP, 2, 1, 2, index=1)
+    assert holds("raft_follower_answers_old_append_with_commit_index", *given(follower, old))
+    wrong = given(follower, old, after_append=(too_low,))
+    assert said("raft_follower_answers_old_append_with_commit_index", *wrong)
+
+
 def test_the_disks_answer_of_an_older_term_does_not_count() -> None:
     writing = member(2, term=3, log=log_of(1, 2), unstable=Unstable(2, 3))
     late = Message(Type.STORAGE_APPEND_RESP, 2, 2, 2, 2, 2)
