@@ -28,7 +28,7 @@ class Scaling(KubeMachine):
     manifests = "k8s/"
     start_converged = True
     faults = {"lose_answer": 1}
-    user_operations = ["delete_pod"]
+    user_operations = ["cordon", "uncordon"]
     wanted = 2
 
     @rule()
@@ -81,7 +81,7 @@ def test_a_pass_says_what_was_real_and_what_was_tried(project):
     code, output = run("pytest", "--tank-real", control_plane())
     assert code == 0, output
     assert re.search(r"real components of Kubernetes 1\.\d+.* deployment-controller [1-9]", output)
-    for name in ("grow", "lose_answer", "delete_pod"):
+    for name in ("grow", "lose_answer", "uncordon"):
         assert re.search(rf": .*{name} [1-9]", output), output
     assert "RaftMachine (raft)" in output
 

@@ -7,7 +7,7 @@ own rule, fault and user operation gets one run, and a few more combine them at 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from random import Random
 from typing import Any
@@ -99,7 +99,8 @@ class _Test:
         for wanted in (*([[each] for each in goals] or [[]]), *mixes):
             if played := self._play(partial(self._choose, wanted), is_counted=True):
                 self._report(played)
-        self._add_notes(f"not possible in any run: {e}" for e in goals if e not in self._tried)
+        untried = ", ".join(each for each in goals if each not in self._tried)
+        self._add_notes([f"never possible, and so not tried: {untried}"] if untried else ())
         if not self._requests.total():
             raise CannotJudge("the real components sent no request")
 
@@ -130,6 +131,9 @@ class _Test:
                     self._tried.add(goal)
                     yield self._random.choice(options[goal])
                     break
+                if enabling := _enabling(goal, subject, options):
+                    yield enabling
+                    continue
                 # Another rule may fill a bundle, and one user operation gives the programs work.
                 if cause := next((each for each in options if each not in used), None):
                     used |= {cause, *map(_label, subject.rules)}
@@ -220,6 +224,18 @@ class _Test:
         if trace.machine and (result := replay_recorded(self._machine, trace)).outcome != "same":
             raise CannotJudge(f"{failure.name} fails, but its trace does not replay: {result.why}")
         vars(failure.error)["wavetank_trace"] = trace
+
+
+def _enabling(
+    goal: str, subject: MachineSubject, options: Mapping[str, Sequence[Disturbance]]
+) -> Action | None:
+    """Return a step that makes a goal possible at once, as a cordon does for an uncordon."""
+    rows, run = [row for row in subject.rules if _label(row) == goal], subject.run
+    for first, *_ in options.values() if rows else ():
+        after = run.layer.step(run.world, first).world if isinstance(first, Action) else run.world
+        if isinstance(first, Action) and possible_disturbances(rows, after):
+            return first
+    return None
 
 
 def _small_step(subject: MachineSubject) -> Action:
