@@ -218,6 +218,8 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.observed import Bound as Bound
     from wavetank.model.cluster.observed import Corrupted as Corrupted
     from wavetank.model.cluster.observed import StoppedLeading as StoppedLeading
+    from wavetank.model.cluster.real_components import ComponentFailed as ComponentFailed
+    from wavetank.model.cluster.real_components import ReleasesCompared as ReleasesCompared
     from wavetank.model.client.observed import Notified as Notified
     from wavetank.model.client.observed import ReconcileBegan as ReconcileBegan
     from wavetank.model.client.observed import Asked as Asked

@@ -42,7 +42,8 @@ def test_every_command_accepts_its_flags(release):
             action = parser._option_string_actions.get(flag)
             assert action is not None, f"{command} {flag}"
             assert (action.nargs != 0) == was["takes_value"], f"{command} {flag}"
-            assert action.choices is None or set(was["choices"]) <= set(map(str, action.choices))
+            if action.choices is not None:  # argparse converts a value before it looks it up
+                assert set(map(action.type or str, was["choices"])) <= set(action.choices)
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=label)

@@ -27,7 +27,7 @@ from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.apiserver.requests import Create, Delete, Get
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -51,7 +51,9 @@ def jobs_handled_since_last_error(
     After an error or a restart, Kubernetes can fail to record them in the status.
     """
     request, response = seen.request, seen.response
-    if not (response.ok or response.reason == "AlreadyExists") or may_have_restarted(after):
+    is_absent = isinstance(request, Get) and response.code == 404
+    is_error = not (response.ok or is_absent or response.reason == "AlreadyExists")
+    if is_error or may_have_restarted(after):
         return KnownJobs()
     if isinstance(request, Create) and isinstance(request.obj, Job):
         return known.set(key_of(request.obj), None)

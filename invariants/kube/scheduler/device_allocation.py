@@ -223,7 +223,13 @@ def claim_in_use_stays_allocated(
                     )
 
 
-@ghost("kube", start=lambda plane: (), sees=(ApiEvent,), of=(CLAIM,), needs=_allocates_devices)
+@ghost(
+    "kube",
+    start=lambda plane: tuple[tuple[str, str], ...](),
+    sees=(ApiEvent,),
+    of=(CLAIM,),
+    needs=_allocates_devices,
+)
 def claims_given_to_finished_pods(
     given: tuple[tuple[str, str], ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> tuple[tuple[str, str], ...]:
