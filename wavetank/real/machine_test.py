@@ -172,7 +172,7 @@ class _Test:
             count_timeline(machine)
             totals_of(self._machine, machine._setup).runs += 1
             self._requests += real.requests_by_component()
-        return failure and _Played(failure, tuple(taken), turns.lengths, real)
+        return None if failure is None else _Played(failure, tuple(taken), turns.lengths, real)
 
     def _warm_up(self, real: TurnRun) -> None:
         real.warm_up(self._config.warm_up, real.checker)
