@@ -122,6 +122,7 @@ def test_hunts_take_a_driver_and_restrictions(tmp_path):
             "5000",
         ),
         *("--tank-start-converged", "--tank-faults", "none", "--tank-user-operations", "scale"),
+        *("--tank-seed", "2"),
     )
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*faults none; user operations scale", "*driver: Hypothesis*"])
