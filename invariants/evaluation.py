@@ -54,11 +54,12 @@ def without_excused(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
 
 
 def group_findings(said: EvidenceList) -> tuple[Finding, ...]:
-    """Group evidence messages into one finding per invariant."""
-    return tuple(
+    """Group evidence messages into one finding per invariant. Excused anomalies come last."""
+    findings = (
         Finding(invariant, tuple([sentence for _, sentence in sentences]))
         for invariant, sentences in groupby(said, itemgetter(0))
     )
+    return tuple(sorted(findings, key=lambda e: bool(e.invariant.anomaly and e.invariant.unless)))
 
 
 @frozen

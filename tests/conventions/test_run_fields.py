@@ -9,7 +9,10 @@ from wavetank.runs.run import Run
 
 LIST_MUTATORS = {"append", "clear", "extend", "insert", "pop", "remove", "reverse", "sort"}
 
-OTHER_CLASSES = {("wavetank/whatif/driver.py", "other.actions")}
+OTHER_CLASSES = {
+    ("wavetank/real/hunt.py", "tally.findings"),
+    ("wavetank/whatif/driver.py", "other.actions"),
+}
 """Fields that have the name of a field of ``Run``, but belong to another class."""
 
 

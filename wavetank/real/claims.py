@@ -32,6 +32,7 @@ from wavetank.worlds import model_named
 
 _WHY_NOT_MODEL = {
     "full": "real components need the store of the kube model, not a replicated etcd",
+    "network": "real components run only in the kube model",
     "raft": "it has no Kubernetes components; `wavetank live` tests a real etcd",
     "etcd": "it has no Kubernetes components; `wavetank live` tests a real etcd",
     "served": "its requests came from an external client",
