@@ -6,7 +6,7 @@ checked in detail in :mod:`invariants.reference.apps.replica_set_expectations`.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -89,6 +89,14 @@ def controller_relisted_pods(before: ControlPlane, seen: Notified, after: Contro
     return not before.is_watching(seen.process, Pod.kind) and (seen.process,)
 
 
+def _awaits_pod_events(plane: ControlPlane, name: ProcessName, stored: Set[str]) -> bool:
+    """Return whether a pod event has yet to reach the controller, or its API server."""
+    if plane.next_change(name, Pod.kind) is not None:
+        return True
+    cached = {each.obj.metadata.uid for each in plane.informers[Pod.kind][name].objects.values()}
+    return plane.is_behind(plane.connections[name]) and cached != stored
+
+
 @eventually(
     "kube",
     source="controller_utils.go: ControllerExpectations",
@@ -103,7 +111,7 @@ def controller_expectations_eventually_clear(
     uids = {pod.metadata.uid for pod in plane.objects(Pod.kind)}
     for name in CONTROLLERS_WITH_EXPECTATIONS:
         process = plane.processes.get(ProcessName(name))
-        if process is not None and plane.next_change(process.name, Pod.kind) is not None:
+        if process is not None and _awaits_pod_events(plane, process.name, uids):
             continue  # a DaemonSet with maxSurge replaces rejected pods without a pause
         memory: Any = None if process is None else process.memory
         has_relisted = isinstance(relisted, frozenset) and name in relisted
