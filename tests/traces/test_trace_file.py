@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
+from tests.paths import ROOT
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import RaftConfig
 from wavetank.model.raft.group.rules import Crash, Deliver, Sync, TimeOut
@@ -186,3 +187,12 @@ def test_a_file_system_without_links_does_as_well(
 def test_a_file_saved_by_a_windows_tool_is_read(encoding: str, tmp_path: Path) -> None:
     (tmp_path / "x.json").write_text(dump_trace(TRACE), encoding=encoding, newline="\r\n")
     assert read_trace(tmp_path / "x.json") == TRACE
+
+
+def test_a_counterexample_that_equals_a_bundled_trace_is_written(tmp_path, monkeypatch):
+    (bundled,) = (ROOT / "traces").glob("kube-B15-a_replica_set_deletes_only_its_own-*.json")
+    trace = read_trace(bundled)
+    monkeypatch.chdir(tmp_path)
+    path = save_trace(trace, Path("traces"))
+    assert path.is_file()
+    assert read_trace(path).actions == trace.actions

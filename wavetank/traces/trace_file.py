@@ -418,6 +418,8 @@ def replace_file(path: Path, text: str) -> None:
 
 def _is_same_counterexample(path: Path, trace: Trace) -> bool:
     """Return whether the file holds the same counterexample, regardless of how it was found."""
+    if not path.is_file():  # ``read_trace`` would fall back on a bundled trace of that name
+        return False
     try:
         other = read_trace(path)
     except BadInput:
