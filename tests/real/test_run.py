@@ -105,9 +105,17 @@ def test_a_ten_minute_timer_fires_when_its_simulated_time_has_passed(release, ch
         assert "ProgressDeadlineExceeded" in reasons()
 
 
+def duplicates_endpoints_without_ports(run):
+    """Kubernetes issue 133474, which 1.34.3 has: a Service without ports gets duplicate slices."""
+    violated = {each.invariant.name for each in run.findings}
+    is_portless = {each.spec.ports for each in run.world.objects("Service")} == {()}
+    return is_portless and violated == {"endpointslices_have_no_duplicate_address"}
+
+
 @pytest.mark.parametrize("part", range(4))
 def test_a_sample_of_the_seeds_raises_no_false_alarm(release, checker, part):
     trials = [trial_of(checker.layer, seed) for seed in shipped_seeds()[part::100]]
     runs = [play(each, checker, release) for each in trials if each]
-    assert [run.findings for run in runs if run.findings and not known_bug_of(run)] == []
+    alarms = [run for run in runs if run.findings and not known_bug_of(run)]
+    assert [run.findings for run in alarms if not duplicates_endpoints_without_ports(run)] == []
     assert sum(isinstance(each, IssueRequest) for run in runs for each in run.actions) > len(runs)
