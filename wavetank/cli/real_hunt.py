@@ -60,11 +60,13 @@ def hunt_real(
     hunt, request = _hunt_of(options, words)
     paths: dict[Any, Path | None] = {}
     early_saves = ProvisionalTraces(folder)
+    has_warned = False
     with logged_status(f"Kubernetes {_versions(hunt)}: starting") as show:
 
         def on_tally(tally: Tally) -> None:
-            if tally.why_real_time and "warned" not in paths:
-                paths["warned"] = None
+            nonlocal has_warned
+            if tally.why_real_time and not has_warned:
+                has_warned = True
                 warn(f"the programs run in real time: {tally.why_real_time}")
             for cause, finding in tally.findings.items():
                 if cause not in paths:
