@@ -56,7 +56,7 @@ WAITS_FOR_CONSUMER, NO_VOLUME = "waiting for the first consumer", "no matching P
 """The notes of a reconcile that leaves a claim unbound."""
 
 BIND_COMPLETED = "pv.kubernetes.io/bind-completed"
-"""The annotation by which the real scheduler tells that a claim is bound."""
+"""The annotation by which the real scheduler detects that a claim is bound."""
 
 RESYNC_PERIOD = 15
 """Seconds between two syncs of an object without an event (``--pvclaimbinder-sync-period``)."""
