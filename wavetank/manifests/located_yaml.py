@@ -52,7 +52,7 @@ class SourceLocation:
     """The source location of a value: file, document number, line, field path and object.
 
     ``template`` is the Helm template that the document names in a ``# Source:`` comment. ``tree``
-    is the parsed object, for the lines of its fields.
+    is the parsed object, for the lines of its fields. ``release`` is set on what wavetank rendered.
     """
 
     file: str
@@ -62,6 +62,7 @@ class SourceLocation:
     object: str = ""
     template: str = ""
     tree: Located | None = field(default=None, eq=False, repr=False)
+    release: str = field(default="", kw_only=True)
 
     def error(self, message: str) -> BadInput:
         """Return a ``BadInput`` with this location prefixed to ``message``."""

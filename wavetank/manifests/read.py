@@ -29,6 +29,7 @@ from wavetank.manifests.located_yaml import (
 )
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS, may_create_pods
+from wavetank.manifests.unread import Unread
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -106,6 +107,7 @@ class Manifests:
       them as findings; other commands print them to standard error.
     - ``resources``: every object whose kind is not built in, as it is written.
     - ``stand_ins``, ``problems``: what adapters have made of these (``adapters/translation.py``).
+    - ``unread``: the releases that were not rendered, and the invalid documents.
     """
 
     objects: tuple[KubeObject, ...]
@@ -121,6 +123,7 @@ class Manifests:
     resources: tuple[Resource, ...] = field(default=(), kw_only=True)
     stand_ins: tuple[StandIn, ...] = field(default=(), kw_only=True)
     problems: tuple[tuple[Resource, Problem], ...] = field(default=(), kw_only=True)
+    unread: tuple[Unread, ...] = field(default=(), kw_only=True)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
@@ -128,6 +131,10 @@ class Manifests:
         if kind not in self._by_kind:
             self._by_kind[kind] = tuple(obj for obj in self.objects if obj.kind == kind)
         return self._by_kind[kind]
+
+    def unread_source(self, kind: str, namespace: str, name: str = "") -> Unread | None:
+        """Return unread input that may contain such an object. An empty argument matches any."""
+        return next((each for each in self.unread if each.may_supply(kind, namespace, name)), None)
 
     @property
     def may_make_more_pods(self) -> bool:

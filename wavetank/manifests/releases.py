@@ -1,0 +1,105 @@
+"""Which release each object belongs to.
+
+A release is what one tool installs in one go: a Helm release, a kustomization, a Flux Kustomization
+or an Argo CD Application. Hooks, waves and upgrades are ordered only within it. For what wavetank
+rendered, the release is known. Otherwise it is derived from the marks that the tools leave.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.read import Manifests
+from wavetank.manifests.resource import Resource
+from wavetank.model.api.meta import key_of
+from wavetank.model.same import once
+
+INSTANCE = "app.kubernetes.io/instance"
+
+_Marks = Mapping[str, Any]
+_Name = tuple[str, str]
+
+
+class Releases:
+    """Looks up the release of an object, a ``Resource``, or a name such as ``Secret shop/db``."""
+
+    def __init__(self, manifests: Manifests) -> None:
+        members: list[tuple[_Name, SourceLocation, _Marks, _Marks]] = [
+            (_name_of(obj), place, obj.metadata.labels, obj.metadata.annotations)
+            for obj, place in zip(manifests.objects, manifests.places, strict=False)
+        ]
+        members += [
+            (_name_of(each), each.place, _marks(each, "labels"), _marks(each, "annotations"))
+            for each in manifests.resources
+        ]
+        members.sort(key=lambda each: (each[1].file, each[1].line))
+        instances: dict[tuple[str, str], set[str]] = {}
+        first: dict[tuple[str, str], str] = {}
+        for _, place, labels, _ in members:
+            if place.template and INSTANCE in labels:
+                instances.setdefault((_chart_of(place), place.template), set()).add(
+                    labels[INSTANCE]
+                )
+                first.setdefault((place.file, _chart_of(place)), labels[INSTANCE])
+        repeated = {chart for (chart, _), names in instances.items() if len(names) > 1}
+        self._names: dict[_Name, str] = {}
+        latest = dict(first)
+        for name, place, labels, annotations in members:
+            chart = _chart_of(place)
+            release = place.release or _marked_release(labels, annotations)
+            if not release and chart in repeated:  # unlabelled objects go with their neighbours
+                where = place.file, chart
+                latest[where] = labels.get(INSTANCE) or latest.get(where, chart)
+                release = f"Helm release {latest[where]}"
+            elif not release and chart:
+                release = f"chart {chart}"
+            elif not release and labels.get("app.kubernetes.io/managed-by") == "Helm":
+                release = f"Helm release {labels[INSTANCE]}" if INSTANCE in labels else ""
+            self._names.setdefault(name, release)
+
+    def of(self, obj: Any) -> str:
+        """Return the name of the release, such as ``HelmRelease shop/web``, or "" if unknown."""
+        return self._names.get(_name_of(obj), "")
+
+    def are_separate(self, first: Any, second: Any) -> bool:
+        """Return whether the two are known to belong to different releases."""
+        one, other = self.of(first), self.of(second)
+        return bool(one and other) and one != other
+
+
+@once
+def releases_of(manifests: Manifests) -> Releases:
+    """Return the releases of these manifests, which are worked out once."""
+    return Releases(manifests)
+
+
+def _name_of(obj: Any) -> _Name:
+    if isinstance(obj, str | Resource):
+        kind, _, key = (obj if isinstance(obj, str) else obj.title).partition(" ")
+        return kind, key
+    return obj.kind, key_of(obj)
+
+
+def _chart_of(place: SourceLocation) -> str:
+    """Subcharts belong to the chart that their template's path starts with."""
+    return place.template.partition("/")[0]
+
+
+def _marks(resource: Resource, name: str) -> _Marks:
+    metadata = resource.data.get("metadata")
+    found = metadata.get(name) if isinstance(metadata, dict) else None
+    return {k: v for k, v in found.items() if isinstance(v, str)} if isinstance(found, dict) else {}
+
+
+def _marked_release(labels: _Marks, annotations: _Marks) -> str:
+    """Return the release that Helm, Flux or Argo CD has recorded on an object, or ""."""
+    if name := annotations.get("meta.helm.sh/release-name"):
+        return f"Helm release {annotations.get('meta.helm.sh/release-namespace', '')}/{name}"
+    for tool, kind in (("helm", "HelmRelease"), ("kustomize", "Kustomization")):
+        if name := labels.get(f"{tool}.toolkit.fluxcd.io/name"):
+            return f"{kind} {labels.get(f'{tool}.toolkit.fluxcd.io/namespace', '')}/{name}"
+    tracked = annotations.get("argocd.argoproj.io/tracking-id", "").partition(":")[0]
+    name = tracked or labels.get("argocd.argoproj.io/instance")
+    return f"Application {name}" if name else ""
