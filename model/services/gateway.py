@@ -1,8 +1,8 @@
 """Gateway API: the listeners that a route attaches to, and references across namespaces.
 
 Models the rules of ``apis/v1`` in kubernetes-sigs/gateway-api: ``ParentReference``,
-``AllowedRoutes``, ``Hostname`` and ``ReferenceGrant``. Path matches, filters and the precedence
-between routes are not modelled.
+``AllowedRoutes``, ``AllowedListeners``, ``Hostname`` and ``ReferenceGrant``. Path matches, filters
+and the precedence between routes are not modelled.
 """
 
 from __future__ import annotations
@@ -96,11 +96,29 @@ def allows_kind(listener: Listener, kind: str) -> bool:
     return kind in carried and kind in (listener.kinds or carried)
 
 
+def admits_namespace(
+    source: str, selector: LabelSelector | None, is_own: bool, labels: Mapping[str, str] | None
+) -> bool:
+    """Return whether ``namespaces.from`` admits a namespace. Unknown labels (None) may match."""
+    if source == "Selector":
+        return labels is None or matches(selector, labels)
+    return source == "All" or (is_own and source != "None")
+
+
 def allows_namespace(listener: Listener, namespace: str, labels: Mapping[str, str] | None) -> bool:
-    """Return whether routes of the namespace may attach. Unknown labels (None) may match."""
-    if listener.namespaces == "Selector":
-        return labels is None or matches(listener.selector, labels)
-    return listener.namespaces == "All" or namespace == listener.namespace
+    """Return whether routes of the namespace may attach."""
+    is_own = namespace == listener.namespace
+    return admits_namespace(listener.namespaces, listener.selector, is_own, labels)
+
+
+def listeners_conflict(one: Listener, other: Listener) -> bool:
+    """Return whether a connection cannot tell two listeners apart."""
+    protocols = {one.protocol, other.protocol}
+    if one.port != other.port or (len(protocols) > 1 and "UDP" in protocols):
+        return False
+    if len(protocols) > 1 and protocols != {"HTTPS", "TLS"}:
+        return protocols <= {"HTTP", "HTTPS", "TLS", "TCP"}
+    return one.hostname == other.hostname
 
 
 def why_not_accepted(

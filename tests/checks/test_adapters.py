@@ -75,8 +75,112 @@ REFERENCE = {"template": None, "workloadRef": {"kind": "Deployment", "name": "ba
 ROUTING = {"nginx": {"stableIngress": "web"}}
 NGINX = {"canary": {"stableService": "web", "canaryService": "next", "trafficRouting": ROUTING}}
 LABELLED = {"canary": {"canaryService": "web", "canaryMetadata": {"labels": {"role": "new"}}}}
+PING_PONG = {"pingService": "web", "pongService": "next"}
+SUBSETS = {"destinationRule": {"name": "web"}}
+MANAGED = {"managedRoutes": [{"name": "beta"}]}
+IN_SET = {"name": "more", "kind": "ListenerSet"}
+TLS_SECRET = obj(
+    "Secret", "web-tls", type="kubernetes.io/tls", stringData={"tls.crt": "a", "tls.key": "b"}
+)
+OPEN = gateway()
+OPEN["spec"]["allowedListeners"] = {"namespaces": {"from": "Same"}}
+
+
+def steps(*items, **routing):
+    return [rollout({"canary": {"steps": list(items), "trafficRouting": routing or None}})]
+
+
+def header(value):
+    return {"setHeaderRoute": {"name": "beta", "match": [{"headerValue": value}]}}
+
+
+def analysed(**spec):
+    step = {"analysis": {"templates": [{"templateName": "errors"}]}}
+    return [*steps(step), obj("AnalysisTemplate", "errors", "argoproj.io/v1alpha1", spec=spec)]
+
+
+def modifiers(**fields):
+    return {"scalingModifiers": fields}
+
+
+def scaled_job(triggers):
+    spec = {"jobTargetRef": {"template": template()}, "triggers": triggers}
+    return obj("ScaledJob", "j", "keda.sh/v1alpha1", spec=spec)
+
+
+def listener_set(meta=None, **listener):
+    spec = {**gateway(**listener)["spec"], "parentRef": {"name": "public", "namespace": "default"}}
+    return obj("ListenerSet", "more", f"{GROUP}/v1", meta, spec=spec)
+
+
+def secured(name, **reference):
+    return {"protocol": "HTTPS", "tls": {"certificateRefs": [{"name": name, **reference}]}}
+
+
+INVALID_ROLLOUTS = {
+    "setWeight and pause": steps({"setWeight": 5, "pause": {}}),
+    "without an action": steps({"pause": None}),
+    "'1d'": steps({"pause": {"duration": "1d"}}),
+    "-5": steps({"pause": {"duration": -5}}),
+    "router does not support": steps(header({"exact": "a"}), istio=None, plugins={}, **MANAGED),
+    "not in trafficRouting.managedRoutes": steps(header({"exact": "a"}), istio=SUBSETS),
+    "exact and prefix": steps(header({"exact": "a", "prefix": "b"}), istio=SUBSETS, **MANAGED),
+    "weight without traffic routing": steps({"experiment": {"templates": [{"weight": 5}]}}),
+    "maxTrafficWeight": steps(istio=SUBSETS, maxTrafficWeight=1000),
+    "no pongService": [rollout({"canary": {"pingPong": {"pingService": "web"}}}), service()],
+    "exactly one rule": [rollout({"canary": {"antiAffinity": {}}})],
+    "revisionHistoryLimit 10": [
+        rollout({"blueGreen": {"activeService": "web", "scaleDownDelayRevisionLimit": 11}})
+    ],
+    "argument a of": analysed(args=[{"name": "a"}]),
+    "never ends": analysed(metrics=[{"name": "rate", "interval": "1m"}]),
+}
+REJECTED_SCALERS = {
+    "no triggers": scaled([]),
+    "it has no triggers": scaled_job([]),
+    "removed in KEDA 2.18": scaled([{"type": "cpu", "metadata": {"type": "Utilization"}}]),
+    "needs the metricType": scaled([{"type": "cpu", "metadata": {"value": "60"}}]),
+    "a fallback needs": scaled(fallback={"replicas": 1}),
+    "useCachedMetrics": scaled([CPU | {"useCachedMetrics": True}]),
+    "two triggers are named": scaled([QUEUE | {"name": "a"}] * 2),
+    "pollingInterval is 0": scaled(pollingInterval=0),
+    "no formula": scaled([QUEUE], advanced=modifiers(target="1")),
+    "positive number": scaled([QUEUE], advanced=modifiers(formula="a")),
+    "has 64 characters": scaled() | {"metadata": {"name": "a" * 55}},
+}
+BAD_LISTENERS = {
+    "(NotAllowed)": [gateway(), listener_set(hostname="a.org")],
+    "not attached": [OPEN, listener_set(EDGE, hostname="a.org")],
+    "listener http of Gateway": [OPEN, listener_set()],
+    "cannot carry TCPRoute": [gateway(allowedRoutes={"kinds": [{"kind": "TCPRoute"}]})],
+    "has tls": [gateway(**secured("a") | {"protocol": "HTTP"})],
+    "without a certificate": [gateway(protocol="HTTPS", tls={"mode": "Terminate"})],
+    "UnsupportedProtocol": [gateway(protocol="http")],
+}
 
 FAULTS = {
+    **{why: (each, "argo-rollout-invalid", why) for why, each in INVALID_ROLLOUTS.items()},
+    **{
+        why: ([workload(), each], "scaled-object-rejected", why)
+        for why, each in REJECTED_SCALERS.items()
+    },
+    **{why: (each, "gateway-listener-invalid", why) for why, each in BAD_LISTENERS.items()},
+    "backend kind": ([*WEB, route(backend={"kind": "service"})], "route-backend-missing", "Kind"),
+    "certificate name": (
+        [gateway(**secured("web-tsl")), TLS_SECRET],
+        "gateway-certificate-missing",
+        "'web-tls'",
+    ),
+    "certificate kind": (
+        [gateway(**secured("web-tls", kind="Certificate"))],
+        "gateway-certificate-missing",
+        "InvalidKind",
+    ),
+    "host of a ListenerSet": (
+        [*WEB, OPEN, listener_set(hostname="a.org"), route(parent=IN_SET, hostnames=["b.org"])],
+        "route-not-accepted",
+        "ListenerSet default/more",
+    ),
     "canary label": (
         [rollout(LABELLED), service(selector={"app": "web", "role": "new"})],
         "argo-rollout-invalid",
@@ -151,13 +255,22 @@ SOUND = {
     "workloadRef": [workload("base", replicas=0), rollout(**REFERENCE), service()],
     "canary labels": [rollout(LABELLED), service()],
     "ping-pong": [
-        rollout({"canary": {"pingPong": {"pingService": "a"}, "trafficRouting": {"istio": {}}}})
+        rollout({"canary": {"pingPong": PING_PONG, "trafficRouting": {"istio": {}}}}),
+        service(),
+        service("next"),
     ],
     "cpu trigger of a Rollout": [rollout(), scaled(kind="Rollout", minReplicaCount=0)],
     "worker": [workload(), scaled([QUEUE], minReplicaCount=0)],
-    "ScaledJob": [
-        obj("ScaledJob", "j", "keda.sh/v1alpha1", spec={"jobTargetRef": {"template": template()}})
-    ],
+    "ScaledJob": [scaled_job([QUEUE])],
+    "pauses": steps(*({"pause": {"duration": each}} for each in (5, "5", "1h30m", "1.5s"))),
+    "scale and weight": steps({"setWeight": 5, "setCanaryScale": {}}, istio=SUBSETS),
+    "header route": steps(header({"prefix": "a"}), istio=SUBSETS, **MANAGED),
+    "analysis with defaults": analysed(args=[{"name": "a", "value": ""}]),
+    "fallback": [workload(), scaled([CPU, QUEUE], fallback={"replicas": 1})],
+    "formula": [workload(), scaled([QUEUE], advanced=modifiers(formula="a", target="1.5"))],
+    "ListenerSet": [*WEB, OPEN, listener_set(hostname="a.org"), route(parent=IN_SET)],
+    "custom backend": [*WEB, route(backend={"kind": "Backend", "group": "example.com"})],
+    "certificate from elsewhere": [gateway(**secured("other")), TLS_SECRET],
     "grant": [*ACROSS, grant()],
     "certificate": [*CERTIFICATE, grant("Gateway", kind="Secret")],
     "wildcard": [*WEB, gateway(hostname="*.a.org"), route(hostnames=["x.y.a.org"])],

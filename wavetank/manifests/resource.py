@@ -98,6 +98,8 @@ class Problem:
     - ``message``: what happens. It is printed after the resource's name.
     - ``fix``: what to change.
     - ``severity``: ``error``, ``warning`` or ``note``.
+    - ``missing``: the object whose absence is the fault, such as ``Service shop/web``. Something
+      outside the input may supply it.
     """
 
     id: str
@@ -105,6 +107,7 @@ class Problem:
     message: str
     fix: str
     severity: Literal["error", "warning", "note"] = field(default="error")
+    missing: str = ""
 
     @severity.validator
     def _is_severity(self, attribute: Any, value: str) -> None:

@@ -40,7 +40,8 @@ FINDING_TYPES = (
     FindingType("route-not-accepted", "Gateway does not accept a route"),
     FindingType("route-backend-missing", "Route has no backend"),
     FindingType("reference-grant-missing", "ReferenceGrant is missing"),
-    FindingType("gateway-listener-invalid", "Gateway listeners conflict"),
+    FindingType("gateway-listener-invalid", "Gateway listener serves no traffic"),
+    FindingType("gateway-certificate-missing", "Gateway listener has no certificate"),
 )
 
 _SEVERITIES = {"error": Severity.WRONG, "warning": Severity.WARNING, "note": Severity.NOTE}

@@ -27,7 +27,8 @@ from wavetank.checks.upgrade.plan import (
 )
 from wavetank.inventory.installation import HELM_HOOK
 from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
-from wavetank.manifests.adapters.gateway_api import ROUTES, referent, service_backends
+from wavetank.manifests.adapters.gateway_api import ROUTES, service_backends
+from wavetank.manifests.adapters.gateway_listeners import referent
 from wavetank.manifests.adapters.keda import SCALED_OBJECT, rivals_of
 from wavetank.manifests.adapters.translation import inputs_of
 from wavetank.model.api.claims import class_name

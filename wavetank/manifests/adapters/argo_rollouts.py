@@ -1,9 +1,9 @@
 """Argo Rollouts: a Rollout is simulated as a Deployment.
 
-Follows ``pkg/apis/rollouts/validation`` of argoproj/argo-rollouts. A canary without traffic routing
-replaces pods within ``maxSurge`` and ``maxUnavailable``, as a Deployment does. Blue-green, and a
-canary with traffic routing, start a whole second set first. Pauses, analyses and weights are not
-simulated: every step is assumed to be promoted.
+A canary without traffic routing replaces pods within ``maxSurge`` and ``maxUnavailable``, as a
+Deployment does. Blue-green, and a canary with traffic routing, start a whole second set first.
+Pauses, analyses and weights are not simulated: every step is assumed to be promoted. References are
+checked as in ``pkg/apis/rollouts/validation/validation_references.go`` of argoproj/argo-rollouts.
 """
 
 from __future__ import annotations
@@ -12,22 +12,33 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.manifests.adapters import SURGE_PODS, Adapted, Inputs, Replace, adapter
+from wavetank.manifests.adapters.argo_strategy import (
+    BLUE_GREEN,
+    CANARY,
+    REQUIRED,
+    ROUTING,
+    check_strategy,
+    invalid,
+)
 from wavetank.manifests.resource import Problem, Resource
 from wavetank.support.errors import did_you_mean
 
-INVALID, MISSING = "argo-rollout-invalid", "argo-rollout-reference-missing"
-CANARY, BLUE_GREEN = "spec.strategy.canary", "spec.strategy.blueGreen"
+MISSING = "argo-rollout-reference-missing"
+ANALYSIS = "AnalysisTemplate.argoproj.io"
 HASH_LABEL = "rollouts-pod-template-hash"
+_INGRESSES = (("nginx", "stableIngress", "stableIngresses"), ("alb", "ingress", "ingresses"))
+"""The routers that change Ingresses, with the fields that name one and several."""
 
 _SERVICES = {
     f"{CANARY}.stableService": f"{CANARY}.stableMetadata.labels",
     f"{CANARY}.canaryService": f"{CANARY}.canaryMetadata.labels",
+    f"{CANARY}.pingPong.pingService": f"{CANARY}.stableMetadata.labels",
+    f"{CANARY}.pingPong.pongService": f"{CANARY}.stableMetadata.labels",
     f"{BLUE_GREEN}.activeService": f"{BLUE_GREEN}.activeMetadata.labels",
     f"{BLUE_GREEN}.previewService": f"{BLUE_GREEN}.previewMetadata.labels",
 }
 """The fields that name a Service, each with the labels that its pods get in addition."""
 
-_ROUTERS_WITH_SERVICES = ("nginx", "smi", "apisix", "ambassador", "appMesh", "traefik")
 _COPIED = ("replicas", "minReadySeconds", "revisionHistoryLimit", "progressDeadlineSeconds")
 
 TERMS = {
@@ -39,7 +50,7 @@ TERMS = {
 @adapter("Rollout.argoproj.io", terms=TERMS)
 def rollout(resource: Resource, inputs: Inputs) -> Adapted:
     """Yield the Deployment for a Rollout, and the reasons why its controller would reject it."""
-    problems = list(_check_strategy(resource))
+    problems = list(check_strategy(resource))
     yield from problems
     yield from _check_analyses(resource, inputs)
     yield from _check_ingress(resource, inputs)
@@ -50,7 +61,7 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
         name = resource.get("spec.workloadRef.name", "")
         found = inputs.get(kind, resource.namespace, name)
         if resource.get("spec.template.spec.containers", []):
-            yield _invalid("spec.template", "has both a template and a workloadRef", "remove one")
+            yield invalid("spec.template", "has both a template and a workloadRef", "remove one")
         if found is None:
             yield from _missing(resource, inputs, "spec.workloadRef.name", kind)
             return
@@ -61,7 +72,7 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
             yield from _check_autoscalers(resource, inputs, found)
     template = source.get("spec.template", {})
     if not template:
-        yield _invalid("spec", "has no pod template", "set spec.template or spec.workloadRef")
+        yield invalid("spec", "has no pod template", "set spec.template or spec.workloadRef")
         return
     labels = dict(source.get("spec.template.metadata.labels", {}))
     yield from _check_services(resource, inputs, labels)
@@ -70,7 +81,10 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
     spec = {name: value for name in _COPIED if (value := resource.get(f"spec.{name}")) is not None}
     spec["selector"] = resource.get("spec.selector", {}) or source.get("spec.selector", {})
     metadata = {**source.get("spec.template.metadata", {}), "labels": labels}
-    spec["template"] = {**template, "metadata": metadata}
+    pod = source.get("spec.template.spec", {})
+    if inputs.all("Node"):  # otherwise the number of nodes would be a guess
+        pod = _with_anti_affinity(resource, pod, spec["selector"])
+    spec["template"] = {**template, "metadata": metadata, "spec": pod}
     limits, surge = ({}, 0) if problems else _rolling_update(resource)
     spec["strategy"] = {"type": "RollingUpdate", "rollingUpdate": limits}
     annotations = resource.get("metadata.annotations", {}) | (
@@ -89,65 +103,27 @@ def _rolling_update(resource: Resource) -> tuple[dict[str, Any], int]:
     replicas = resource.get("spec.replicas", 1)
     if resource.get(BLUE_GREEN) is not None:
         return {"maxSurge": "100%", "maxUnavailable": 0}, replicas
-    if resource.get(f"{CANARY}.trafficRouting") is not None:
+    if resource.get(ROUTING) is not None:
         is_dynamic = resource.get(f"{CANARY}.dynamicStableScale", False)
         return {"maxSurge": "100%", "maxUnavailable": 0}, 0 if is_dynamic else replicas
     canary = resource.get(CANARY, {})
     return {name: canary[name] for name in ("maxSurge", "maxUnavailable") if name in canary}, 0
 
 
-def _invalid(path: str, why: str, fix: str) -> Problem:
-    return Problem(
-        INVALID, path, f"{why}, so it is Degraded (InvalidSpec) and creates no pods", fix
-    )
-
-
-def _check_strategy(resource: Resource) -> Iterator[Problem]:
-    is_canary, is_blue_green = (resource.get(each) is not None for each in (CANARY, BLUE_GREEN))
-    if is_canary == is_blue_green:
-        why = "has two strategies" if is_canary else "has no strategy"
-        yield _invalid("spec.strategy", why, "set either strategy.canary or strategy.blueGreen")
-        return
-    stable, canary, active, preview = (resource.get(path, "") for path in _SERVICES)
-    if is_blue_green and not active:
-        yield _invalid(BLUE_GREEN, "has no activeService", "set strategy.blueGreen.activeService")
-    for path, one, other in ((CANARY, stable, canary), (BLUE_GREEN, active, preview)):
-        if one and one == other:
-            yield _invalid(path, f"uses Service {one} for both versions", "use two Services")
-    if all(resource.get(f"{CANARY}.{n}") in (0, "0%") for n in ("maxSurge", "maxUnavailable")):
-        why = "has both maxSurge and maxUnavailable set to 0"
-        yield _invalid(f"{CANARY}.maxSurge", why, "set strategy.canary.maxSurge: 1")
-    routing = resource.get(f"{CANARY}.trafficRouting", {})
-    yield from _check_scale_down(resource)
-    has_subsets = resource.get(f"{CANARY}.trafficRouting.istio.destinationRule")
-    needs_services = any(name in routing for name in _ROUTERS_WITH_SERVICES) or (
-        ("alb" in routing or ("istio" in routing and not has_subsets))
-        and not resource.get(f"{CANARY}.pingPong")
-    )
-    if needs_services and not (stable and canary):
-        yield _invalid(
-            f"{CANARY}.trafficRouting",
-            "routes traffic without both a stableService and a canaryService",
-            "set strategy.canary.stableService and canaryService",
-        )
-    most = routing.get("maxTrafficWeight", 100)
-    for step in resource.items(f"{CANARY}.steps"):
-        if not 0 <= (weight := resource.get(f"{step}.setWeight", 0)) <= most:
-            yield _invalid(f"{step}.setWeight", f"has setWeight {weight}", f"use 0 to {most}")
-        for name in ("setCanaryScale", "setHeaderRoute", "setMirrorRoute"):
-            if resource.get(f"{step}.{name}") is not None and not routing:
-                why = f"uses {name} without traffic routing"
-                yield _invalid(step, why, "set strategy.canary.trafficRouting, or remove the step")
-
-
-def _check_scale_down(resource: Resource) -> Iterator[Problem]:
-    has_delay = resource.get(f"{CANARY}.scaleDownDelaySeconds") is not None
-    is_dynamic = resource.get(f"{CANARY}.dynamicStableScale", False)
-    name = "dynamicStableScale" if is_dynamic else "scaleDownDelaySeconds"
-    if (has_delay or is_dynamic) and resource.get(f"{CANARY}.trafficRouting") is None:
-        yield _invalid(f"{CANARY}.{name}", f"sets {name} without traffic routing", f"remove {name}")
-    elif has_delay and is_dynamic:
-        yield _invalid(f"{CANARY}.{name}", f"sets {name} and scaleDownDelaySeconds", "remove one")
+def _with_anti_affinity(resource: Resource, pod: dict[str, Any], selector: Any) -> dict[str, Any]:
+    """Return the pod spec with the required term that keeps new pods off the stable pods' nodes."""
+    strategies = (CANARY, BLUE_GREEN)
+    if all(resource.get(f"{each}.antiAffinity.{REQUIRED}") is None for each in strategies):
+        return pod
+    term = {
+        "labelSelector": selector,
+        "mismatchLabelKeys": ["pod-template-hash"],
+        "topologyKey": "kubernetes.io/hostname",
+    }
+    affinity = pod.get("affinity") or {}
+    terms = affinity.get("podAntiAffinity") or {}
+    terms = {**terms, REQUIRED: [*(terms.get(REQUIRED) or ()), term]}
+    return {**pod, "affinity": {**affinity, "podAntiAffinity": terms}}
 
 
 def _check_services(
@@ -164,7 +140,7 @@ def _check_services(
         own = {k: v for k, v in selector.items() if k != HASH_LABEL and extra.get(k) != v}
         if wrong := [f"{key}={value}" for key, value in own.items() if labels.get(key) != value]:
             why = f"names Service {name}, which selects {wrong[0]}, a label that its pods lack"
-            yield _invalid(path, why, "make the Service's selector match the pod template")
+            yield invalid(path, why, "make the Service's selector match the pod template")
         elif added := [k for k, v in selector.items() if k != HASH_LABEL and labels.get(k) != v]:
             source = extra_path.split(".")[-2]
             why = (
@@ -172,7 +148,7 @@ def _check_services(
                 f"that is in {source} but not in the pod template"
             )
             fix = f"remove {added[0]} from the Service's selector; Argo selects the version itself"
-            yield _invalid(path, why, fix)
+            yield invalid(path, why, fix)
         if own != selector:  # the controller moves these labels from one version to the next
             spec = {**service.get("spec", {}), "selector": own or labels}
             yield Replace(service, {**service.data, "spec": spec})
@@ -184,26 +160,60 @@ def _check_analyses(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
         f"{CANARY}.analysis",
         *(f"{BLUE_GREEN}.{when}PromotionAnalysis" for when in ("pre", "post")),
     )
-    kind = "AnalysisTemplate.argoproj.io"
-    for path in (path for each in analyses for path in resource.items(f"{each}.templates")):
-        is_known = inputs.get(kind, resource.namespace, resource.get(f"{path}.templateName", ""))
-        if not is_known and not resource.get(f"{path}.clusterScope", False):
-            yield from _missing(resource, inputs, f"{path}.templateName", kind)
+    for analysis in analyses:
+        templates: list[Resource] = []
+        for path in resource.items(f"{analysis}.templates"):
+            name = resource.get(f"{path}.templateName", "")
+            if resource.get(f"{path}.clusterScope", False):
+                templates += (
+                    each for each in inputs.all(f"Cluster{ANALYSIS}") if each.name == name
+                )
+            elif found := inputs.get(ANALYSIS, resource.namespace, name):
+                templates.append(found)
+            else:
+                yield from _missing(resource, inputs, f"{path}.templateName", ANALYSIS)
+        yield from _check_analysis(resource, analysis, templates)
+
+
+def _check_analysis(resource: Resource, path: str, templates: list[Resource]) -> Iterator[Problem]:
+    declared = [(each, arg) for each in templates for arg in each.items("spec.args")]
+    given = {resource.get(f"{each}.name") for each in resource.items(f"{path}.args")} | {
+        each.get(f"{arg}.name")
+        for each, arg in declared
+        if each.get(f"{arg}.value") is not None or each.get(f"{arg}.valueFrom")
+    }
+    if len(templates) == len(resource.items(f"{path}.templates")):  # another may have the value
+        for each, arg in declared:
+            if (name := each.get(f"{arg}.name")) not in given:
+                why = f"gives no value to the argument {name} of {each.kind} {each.name}"
+                yield invalid(path, why, f"add {name} to the args of the analysis")
+    if path == f"{CANARY}.analysis":  # a background analysis ends with the update
+        return
+    for each in templates:
+        for metric in each.items("spec.metrics"):
+            if each.get(f"{metric}.interval") and each.get(f"{metric}.count") in (None, 0, "0"):
+                why = f"waits for the metric {each.get(f'{metric}.name')}, which never ends"
+                yield invalid(path, why, f"set the metric's count in {each.kind} {each.name}")
 
 
 def _check_ingress(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
-    path = f"{CANARY}.trafficRouting.nginx.stableIngress"
-    name, stable = resource.get(path, ""), resource.get(f"{CANARY}.stableService", "")
-    if not (name and stable):
-        return
-    ingress = inputs.get("Ingress", resource.namespace, name)
-    if ingress is None:
-        yield from _missing(resource, inputs, path, "Ingress")
-        return
-    paths = (p for rule in ingress.items("spec.rules") for p in ingress.items(f"{rule}.http.paths"))
-    if all(ingress.get(f"{each}.backend.service.name") != stable for each in paths):
-        why = f"names Ingress {name}, which has no rule for its stableService {stable}"
-        yield _invalid(path, why, f"point a rule of the Ingress at Service {stable}")
+    for router, one, many in _INGRESSES:
+        field = f"{ROUTING}.{router}"
+        service = resource.get(f"{field}.rootService", "") or resource.get(
+            f"{CANARY}.stableService", ""
+        )
+        for path in (f"{field}.{one}", *resource.items(f"{field}.{many}")):
+            if not (service and (name := resource.get(path, ""))):
+                continue
+            if (ingress := inputs.get("Ingress", resource.namespace, name)) is None:
+                yield from _missing(resource, inputs, path, "Ingress")
+                continue
+            paths = (
+                p for e in ingress.items("spec.rules") for p in ingress.items(f"{e}.http.paths")
+            )
+            if all(ingress.get(f"{each}.backend.service.name") != service for each in paths):
+                why = f"names Ingress {name}, which has no rule for Service {service}"
+                yield invalid(path, why, f"point a rule of the Ingress at Service {service}")
 
 
 def _check_autoscalers(
@@ -256,4 +266,5 @@ def _missing(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterat
         + did_you_mean(name, set(others) - taken),
         f"add the {kind}, or correct {path.removeprefix('spec.')}",
         "error" if others else "warning",
+        f"{kind} {resource.namespace}/{name}",
     )

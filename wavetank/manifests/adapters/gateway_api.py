@@ -1,24 +1,30 @@
 """Gateway API: reports routes that no listener accepts, and references that do not resolve.
 
-The rules are in ``model/services/gateway.py``. A Gateway that the input lacks is assumed to exist
-in the cluster and to accept its routes.
+The rules are in ``model/services/gateway.py``. A Gateway or ListenerSet that the input lacks is
+assumed to exist in the cluster and to accept its routes.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 
 from wavetank.manifests.adapters import Adapted, Inputs, adapter
+from wavetank.manifests.adapters.gateway_listeners import (
+    GATEWAY,
+    LISTENER_SET,
+    check_listener_set,
+    check_listeners,
+    listeners_of,
+    namespace_labels,
+    referent,
+)
 from wavetank.manifests.resource import Problem, Resource
-from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.services.gateway import (
     GROUP,
     NO_MATCHING_HOSTNAME,
     NO_MATCHING_PARENT,
     Attachment,
     Grant,
-    Listener,
     allows_kind,
     is_permitted,
     why_not_accepted,
@@ -26,11 +32,12 @@ from wavetank.model.services.gateway import (
 from wavetank.support.errors import did_you_mean
 
 NOT_ACCEPTED, NO_BACKEND = "route-not-accepted", "route-backend-missing"
-NO_GRANT, BAD_LISTENER = "reference-grant-missing", "gateway-listener-invalid"
+NO_GRANT, NO_CERTIFICATE = "reference-grant-missing", "gateway-certificate-missing"
 
-GATEWAY, REFERENCE_GRANT = f"Gateway.{GROUP}", f"ReferenceGrant.{GROUP}"
+REFERENCE_GRANT = f"ReferenceGrant.{GROUP}"
 ROUTES = tuple(f"{each}Route.{GROUP}" for each in ("HTTP", "GRPC", "TCP", "TLS", "UDP"))
-NAME_LABEL = "kubernetes.io/metadata.name"
+_ISSUER_ANNOTATIONS = ("cert-manager.io/issuer", "cert-manager.io/cluster-issuer")
+"""With one of these, cert-manager creates the Secrets that the listeners name."""
 
 
 @adapter(REFERENCE_GRANT, f"GatewayClass.{GROUP}")
@@ -38,45 +45,84 @@ def setting(resource: Resource, inputs: Inputs) -> None:
     """These kinds matter only through the Gateways and routes that use them."""
 
 
-@adapter(GATEWAY)
+@adapter(GATEWAY, LISTENER_SET)
 def gateway(resource: Resource, inputs: Inputs) -> Adapted:
-    """Yield the problems of a Gateway's listeners."""
-    seen: list[Listener] = []
-    for path, listener in zip(resource.items("spec.listeners"), _listeners(resource), strict=True):
-        if other := next((each for each in seen if _conflict(each, listener)), None):
-            yield Problem(
-                BAD_LISTENER,
-                path,
-                f"has listeners {other.name} and {listener.name} that conflict on port "
-                f"{listener.port}, so they serve no traffic",
-                "give each listener its own name, and its own port or hostname",
-            )
-        seen.append(listener)
+    """Yield the problems of the listeners of a Gateway or ListenerSet."""
+    yield from check_listeners(resource)
+    if resource.qualified_kind == LISTENER_SET:
+        yield from check_listener_set(resource, inputs)
+    for path in resource.items("spec.listeners"):
+        effect = f"listener {resource.get(f'{path}.name', '')} serves no traffic"
         for reference in resource.items(f"{path}.tls.certificateRefs"):
+            yield from _check_kind(resource, reference, "Secret", NO_CERTIFICATE, effect)
             if _is_core(resource, reference, "Secret"):
-                effect = f"listener {listener.name} serves no traffic"
-                yield from _check_grant(resource, inputs, reference, "Secret", effect)
+                problems = list(_check_grant(resource, inputs, reference, "Secret", effect))
+                yield from problems or _check_certificate(resource, inputs, reference, effect)
 
 
-def _conflict(one: Listener, other: Listener) -> bool:
-    """Return whether a connection or a name cannot tell two listeners apart."""
-    if one.name == other.name:
-        return True
-    protocols = {one.protocol, other.protocol}
-    if one.port != other.port or (len(protocols) > 1 and "UDP" in protocols):
-        return False
-    if len(protocols) > 1 and protocols != {"HTTPS", "TLS"}:
-        return protocols <= {"HTTP", "HTTPS", "TLS", "TCP"}
-    return one.hostname == other.hostname
+def _check_certificate(
+    resource: Resource, inputs: Inputs, path: str, effect: str
+) -> Iterator[Problem]:
+    """Report a missing Secret only if the input has one that was probably meant.
+
+    Certificates are rarely kept beside the manifests.
+    """
+    namespace, name = referent(resource, path)
+    lead = f"refers to Secret {namespace}/{name}"
+    if (secret := inputs.get("Secret", namespace, name)) is not None:
+        keys = {*secret.get("data", {}), *secret.get("stringData", {})}
+        if keys and (absent := {"tls.crt", "tls.key"} - keys):
+            message = f"{lead}, which lacks {min(absent)} (InvalidCertificateRef): {effect}"
+            yield Problem(NO_CERTIFICATE, path, message, "use a Secret of type kubernetes.io/tls")
+        return
+    if any(each in resource.get("metadata.annotations", {}) for each in _ISSUER_ANNOTATIONS):
+        return
+    names = [
+        *(e.name for e in inputs.all("Secret", namespace) if e.get("type") == "kubernetes.io/tls"),
+        *(
+            e.get("spec.secretName", "")
+            for e in inputs.all("Certificate.cert-manager.io", namespace)
+        ),
+    ]
+    used = {
+        referent(owner, reference)[1]
+        for owner in (*inputs.all(GATEWAY), *inputs.all(LISTENER_SET))
+        for listener in owner.items("spec.listeners")
+        for reference in owner.items(f"{listener}.tls.certificateRefs")
+    }
+    if name not in names and (hint := did_you_mean(name, set(names) - used)):
+        yield Problem(
+            NO_CERTIFICATE,
+            f"{path}.name",
+            f"{lead}, which is not in the manifests (InvalidCertificateRef): {effect}{hint}",
+            "correct the name in certificateRefs, or add the Secret",
+            missing=f"Secret {namespace}/{name}",
+        )
+
+
+def _check_kind(
+    resource: Resource, path: str, kind: str, problem_id: str, effect: str
+) -> Iterator[Problem]:
+    """Report a reference that no implementation resolves. One may support any custom kind."""
+    found, group = resource.get(f"{path}.kind", kind), resource.get(f"{path}.group", "")
+    if found != kind and not group:
+        why = f"refers to the kind {found!r} (InvalidKind): {effect}"
+        fix = f"set kind: {kind}, or set the group of {found}"
+        yield Problem(problem_id, f"{path}.kind", why, fix)
+    elif group in ("v1", "apps", GROUP) and found == kind:
+        why = f"refers to a {kind} of the group {group!r} (InvalidKind): {effect}"
+        yield Problem(problem_id, f"{path}.group", why, "remove the group")
 
 
 @adapter(*ROUTES)
 def route(resource: Resource, inputs: Inputs) -> Adapted:
     """Yield the problems of a route's parents and backends."""
     for path in resource.items("spec.parentRefs"):
-        parent = resource.get(f"{path}.kind", "Gateway"), resource.get(f"{path}.group", GROUP)
-        if parent == ("Gateway", GROUP):
-            yield from _check_parent(resource, inputs, path)
+        kind = f"{resource.get(f'{path}.kind', 'Gateway')}.{resource.get(f'{path}.group', GROUP)}"
+        if kind in (GATEWAY, LISTENER_SET):
+            yield from _check_parent(resource, inputs, path, kind)
+    for path in _backends(resource):
+        yield from _check_kind(resource, path, "Service", NO_BACKEND, _failure(resource))
     is_mesh = any(resource.get(f"{p}.kind") == "Service" for p in resource.items("spec.parentRefs"))
     for path in service_backends(resource):
         problems = list(_check_backend(resource, inputs, path))
@@ -85,20 +131,18 @@ def route(resource: Resource, inputs: Inputs) -> Adapted:
         yield from problems
 
 
-def service_backends(resource: Resource) -> list[str]:
-    """Return the paths of a route's backends that are Services and get requests."""
+def _backends(resource: Resource) -> list[str]:
     return [
         path
         for rule in resource.items("spec.rules")
         for path in resource.items(f"{rule}.backendRefs")
-        if _is_core(resource, path, "Service") and resource.get(f"{path}.weight", 1)
+        if resource.get(f"{path}.weight", 1)
     ]
 
 
-def referent(resource: Resource, path: str) -> tuple[str, str]:
-    """Return the namespace and name in a reference."""
-    namespace = resource.get(f"{path}.namespace", "") or resource.namespace
-    return namespace, resource.get(f"{path}.name", "")
+def service_backends(resource: Resource) -> list[str]:
+    """Return the paths of a route's backends that are Services and get requests."""
+    return [path for path in _backends(resource) if _is_core(resource, path, "Service")]
 
 
 def _is_core(resource: Resource, path: str, kind: str) -> bool:
@@ -110,50 +154,18 @@ def _failure(resource: Resource) -> str:
     return failures.get(resource.kind, "connections are rejected")
 
 
-def _listeners(resource: Resource) -> Iterator[Listener]:
-    for path in resource.items("spec.listeners"):
-        allowed = f"{path}.allowedRoutes"
-        try:
-            selector = decode(LabelSelector, resource.get(f"{allowed}.namespaces.selector", {}))
-        except Undecodable as error:
-            raise resource.error(f"{allowed}.namespaces.selector", error.message) from None
-        yield Listener(
-            resource.namespace,
-            resource.get(f"{path}.name", ""),
-            resource.get(f"{path}.port", 0),
-            resource.get(f"{path}.protocol", ""),
-            resource.get(f"{path}.hostname", ""),
-            resource.get(f"{allowed}.namespaces.from", "Same"),
-            selector,
-            tuple(resource.get(f"{each}.kind", "") for each in resource.items(f"{allowed}.kinds")),
-        )
-
-
-def _namespace_labels(
-    inputs: Inputs, namespace: str, listeners: Sequence[Listener]
-) -> Mapping[str, str] | None:
-    """Return the namespace's labels, or None if a selector needs some that the input lacks."""
-    found = inputs.get("Namespace", "", namespace)
-    if found is not None:
-        return {**found.get("metadata.labels", {}), NAME_LABEL: namespace}
-    selectors = [each.selector for each in listeners if each.selector is not None]
-    keys = {k for e in selectors for k in (*e.match_labels, *(r.key for r in e.match_expressions))}
-    return {NAME_LABEL: namespace} if keys <= {NAME_LABEL} else None
-
-
-def _check_parent(resource: Resource, inputs: Inputs, path: str) -> Iterator[Problem]:
-    namespace, name = referent(resource, path)
-    parent = inputs.get(GATEWAY, namespace, name)
+def _check_parent(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterator[Problem]:
+    parent = inputs.get(kind, *referent(resource, path))
     if parent is None:
-        yield from _check_missing_parent(resource, inputs, path)
+        yield from _check_missing_parent(resource, inputs, path, kind)
         return
-    listeners = list(_listeners(parent))
+    listeners = list(listeners_of(parent))
     hostnames = tuple(resource.get(each, "") for each in resource.items("spec.hostnames"))
     section, port = resource.get(f"{path}.sectionName", ""), resource.get(f"{path}.port", 0)
     reason, concerned = why_not_accepted(
         Attachment(resource.kind, resource.namespace, hostnames, section, port),
         listeners,
-        _namespace_labels(inputs, resource.namespace, listeners),
+        namespace_labels(inputs, resource.namespace, (each.selector for each in listeners)),
     )
     if not reason:
         return
@@ -182,18 +194,24 @@ def _check_parent(resource: Resource, inputs: Inputs, path: str) -> Iterator[Pro
     yield Problem(NOT_ACCEPTED, path, message, fix)
 
 
-def _check_missing_parent(resource: Resource, inputs: Inputs, path: str) -> Iterator[Problem]:
-    """Report a missing Gateway only if the input has one that was probably meant."""
+def _check_missing_parent(
+    resource: Resource, inputs: Inputs, path: str, kind: str
+) -> Iterator[Problem]:
+    """Report a missing parent only if the input has one that was probably meant."""
     namespace, name = referent(resource, path)
-    elsewhere = [each.namespace for each in inputs.all(GATEWAY) if each.name == name]
-    beside = [each.name for each in inputs.all(GATEWAY, namespace)]
-    message = f"gets no traffic without Gateway {namespace}/{name}, which is not in the manifests"
+    elsewhere = [each.namespace for each in inputs.all(kind) if each.name == name]
+    beside = [each.name for each in inputs.all(kind, namespace)]
+    title = f"{kind.partition('.')[0]} {namespace}/{name}"
+    message = f"gets no traffic without {title}, which is not in the manifests"
     if elsewhere:
+        message += f"; there is one in {elsewhere[0]}"
         fix = f"set namespace: {elsewhere[0]} in parentRefs"
-        yield Problem(NOT_ACCEPTED, path, f"{message}; there is one in {elsewhere[0]}", fix)
+        yield Problem(NOT_ACCEPTED, path, message, fix, missing=title)
     elif beside:
         message += did_you_mean(name, beside)
-        yield Problem(NOT_ACCEPTED, path, message, "correct the name in parentRefs", "warning")
+        yield Problem(
+            NOT_ACCEPTED, path, message, "correct the name in parentRefs", "warning", title
+        )
 
 
 def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Problem]:
@@ -211,6 +229,7 @@ def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Pr
                 f"{lead}, which is not in the manifests: {_failure(resource)}{hint}",
                 "set name and namespace in backendRefs to those of an existing Service",
                 "error" if hint else "warning",
+                f"Service {namespace}/{name}",
             )
         return
     ports = [service.get(f"{each}.port") for each in service.items("spec.ports")]

@@ -1,8 +1,8 @@
 """KEDA: a ScaledObject is simulated as its HorizontalPodAutoscaler, and a ScaledJob as one Job.
 
-Follows ``apis/keda/v1alpha1`` of kedacore/keda, including its admission webhook. Only cpu and
-memory triggers get a simulated load. A workload that can scale to zero is simulated as active,
-with at least one pod.
+Follows ``apis/keda/v1alpha1`` of kedacore/keda, including its admission webhook; formulas are not
+compiled. Only cpu and memory triggers get a simulated load. A workload that can scale to zero is
+simulated as active, with at least one pod.
 """
 
 from __future__ import annotations
@@ -19,6 +19,20 @@ PAUSED_REPLICAS = "autoscaling.keda.sh/paused-replicas"
 TRANSFER = "scaledobject.keda.sh/transfer-hpa-ownership"
 DEFAULT_MAX_REPLICAS = 100
 MAX_NAME_LENGTH = 63
+HPA_NAME = "spec.advanced.horizontalPodAutoscalerConfig.name"
+MODIFIERS = "spec.advanced.scalingModifiers"
+RESOURCES = ("cpu", "memory")
+
+_MINIMA = {
+    "pollingInterval": 1,
+    "initialCooldownPeriod": 0,
+    "cooldownPeriod": 0,
+    "idleReplicaCount": 0,
+    "minReplicaCount": 0,
+    "maxReplicaCount": 1,
+    "fallback.failureThreshold": 0,
+    "fallback.replicas": 0,
+}
 
 TERMS = {
     "minReplicas": "minReplicaCount",
@@ -31,7 +45,14 @@ TERMS = {
 @adapter(SCALED_OBJECT, terms=TERMS)
 def scaled_object(resource: Resource, inputs: Inputs) -> Adapted:
     """Yield the autoscaler that KEDA creates, or the reasons why it rejects the ScaledObject."""
-    problems = [*_check_bounds(resource), *_check_rivals(resource, inputs)]
+    problems = [
+        *_check_names(resource, inputs),
+        *_check_bounds(resource),
+        *_check_triggers(resource),
+        *_check_resource_triggers(resource),
+        *_check_modifiers(resource),
+        *_check_rivals(resource, inputs),
+    ]
     yield from problems
     if problems:
         return
@@ -57,8 +78,7 @@ def scaled_object(resource: Resource, inputs: Inputs) -> Adapted:
             "scaleTargetRef": {"apiVersion": "apps/v1", "kind": kind, "name": name},
             "minReplicas": max(least, 1),
             "maxReplicas": max(resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS), 1),
-            "metrics": [_metric(resource, path) for path in resource.items("spec.triggers")]
-            or [_metric(resource, "spec.triggers[0]")],
+            "metrics": [_metric(resource, path) for path in resource.items("spec.triggers")],
             "behavior": resource.get("spec.advanced.horizontalPodAutoscalerConfig.behavior"),
         },
     }
@@ -71,11 +91,11 @@ def _target_of(resource: Resource) -> tuple[str, str]:
 
 def _metric(resource: Resource, trigger: str) -> dict[str, Any]:
     name, settings = resource.get(f"{trigger}.type", ""), resource.get(f"{trigger}.metadata", {})
-    if name not in ("cpu", "memory"):
+    if name not in RESOURCES:
         target = {"type": "AverageValue", "averageValue": "1"}
         return {"type": "External", "external": {"metric": {"name": "keda"}, "target": target}}
     value = str(settings.get("value", ""))
-    is_share = (resource.get(f"{trigger}.metricType") or settings.get("type")) != "AverageValue"
+    is_share = resource.get(f"{trigger}.metricType") == "Utilization"
     if is_share and not value.isdecimal():
         raise resource.error(f"{trigger}.metadata.value", "expected a percentage such as '60'")
     source: dict[str, Any] = {
@@ -93,10 +113,94 @@ def _rejected(path: str, why: str, fix: str) -> Problem:
     return Problem(REJECTED, path, f"is rejected by KEDA: {why}", fix)
 
 
-def _check_bounds(resource: Resource) -> Iterator[Problem]:
+def _autoscaler_name(resource: Resource) -> str:
+    return str(resource.get(HPA_NAME, "") or f"keda-hpa-{resource.name}")
+
+
+def _check_names(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    name, limit = _autoscaler_name(resource), f"at most {MAX_NAME_LENGTH} characters"
+    fix = f"set another name in {HPA_NAME.removeprefix('spec.')}"
     if len(resource.name) > MAX_NAME_LENGTH:
-        why = f"its name becomes a label value, which has at most {MAX_NAME_LENGTH} characters"
+        why = f"its name becomes a label value, which has {limit}"
         yield _rejected("metadata.name", why, "shorten the name")
+    elif len(name) > MAX_NAME_LENGTH:
+        why = (
+            f"the name of its autoscaler, {name}, has {len(name)} characters, but may have {limit}"
+        )
+        yield _rejected("metadata.name", why, f"shorten the name, or {fix}")
+    for each in inputs.all(SCALED_OBJECT, resource.namespace):
+        if each.name < resource.name and _autoscaler_name(each) == name:
+            yield _rejected(HPA_NAME, f"ScaledObject {each.name} has the autoscaler {name}", fix)
+
+
+def _check_triggers(resource: Resource) -> Iterator[Problem]:
+    """Yield the faults of triggers that a ScaledObject and a ScaledJob have in common."""
+    if not resource.items("spec.triggers"):
+        yield _rejected("spec.triggers", "it has no triggers", "add a trigger")
+    names: set[str] = set()
+    for path in resource.items("spec.triggers"):
+        kind, name = resource.get(f"{path}.type", ""), resource.get(f"{path}.name", "")
+        if resource.get(f"{path}.useCachedMetrics", False) and kind in (*RESOURCES, "cron"):
+            why = f"a {kind} trigger does not support useCachedMetrics"
+            yield _rejected(f"{path}.useCachedMetrics", why, "remove useCachedMetrics")
+        if name and name in names:
+            yield _rejected(f"{path}.name", f"two triggers are named {name}", "rename one")
+        names.add(name)
+
+
+def _check_resource_triggers(resource: Resource) -> Iterator[Problem]:
+    triggers = resource.items("spec.triggers")
+    of_resources = [each for each in triggers if resource.get(f"{each}.type") in RESOURCES]
+    for path in of_resources:
+        if former := resource.get(f"{path}.metadata.type"):
+            why = "metadata.type of cpu and memory triggers was removed in KEDA 2.18"
+            yield _rejected(f"{path}.metadata.type", why, f"replace it with metricType: {former}")
+        elif resource.get(f"{path}.metricType") not in ("Utilization", "AverageValue"):
+            why = "a cpu or memory trigger needs the metricType Utilization or AverageValue"
+            yield _rejected(f"{path}.metricType", why, "set metricType: Utilization")
+    if not triggers or of_resources != triggers:
+        return
+    is_checked = _target_of(resource)[0] in ("Deployment", "StatefulSet")
+    if is_checked and not resource.get("spec.minReplicaCount", 0):
+        yield _rejected(
+            "spec.minReplicaCount",
+            "minReplicaCount is 0, but cpu and memory triggers cannot scale up from zero",
+            "set minReplicaCount to at least 1, or add a trigger of another type",
+        )
+    if resource.get("spec.fallback") is not None and not _uses_modifiers(resource):
+        why = "a fallback needs a trigger other than cpu and memory"
+        yield _rejected("spec.fallback", why, "remove the fallback")
+
+
+def _uses_modifiers(resource: Resource) -> bool:
+    return any(resource.get(MODIFIERS, {}).values())
+
+
+def _check_modifiers(resource: Resource) -> Iterator[Problem]:
+    if (
+        not _uses_modifiers(resource)
+        and resource.get("spec.fallback.behavior") != "scalingModifiers"
+    ):
+        return
+    if not resource.get(f"{MODIFIERS}.formula"):
+        yield _rejected(MODIFIERS, "scalingModifiers has no formula", "set a formula and a target")
+        return
+    try:
+        is_positive = float(resource.get(f"{MODIFIERS}.target", "")) > 0
+    except ValueError:
+        is_positive = False
+    if not is_positive:
+        why = "the target of scalingModifiers is not a positive number"
+        yield _rejected(f"{MODIFIERS}.target", why, "set a target such as '10'")
+    if resource.get(f"{MODIFIERS}.metricType", "") not in ("", "AverageValue", "Value"):
+        why = "the metricType of scalingModifiers is neither AverageValue nor Value"
+        yield _rejected(f"{MODIFIERS}.metricType", why, "remove the metricType")
+
+
+def _check_bounds(resource: Resource) -> Iterator[Problem]:
+    for name, minimum in _MINIMA.items():
+        if (value := resource.get(f"spec.{name}", minimum)) < minimum:
+            yield _rejected(f"spec.{name}", f"{name} is {value}", f"use at least {minimum}")
     least = resource.get("spec.minReplicaCount", 0)
     most = resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS)
     if least > most:
@@ -108,14 +212,6 @@ def _check_bounds(resource: Resource) -> Iterator[Problem]:
         why = f"idleReplicaCount {idle} is not below minReplicaCount {least}"
         yield _rejected(
             "spec.idleReplicaCount", why, "raise minReplicaCount, or remove idleReplicaCount"
-        )
-    types = {resource.get(f"{each}.type", "") for each in resource.items("spec.triggers")}
-    is_checked = _target_of(resource)[0] in ("Deployment", "StatefulSet")
-    if is_checked and types and types <= {"cpu", "memory"} and not least:
-        yield _rejected(
-            "spec.minReplicaCount",
-            "minReplicaCount is 0, but cpu and memory triggers cannot scale up from zero",
-            "set minReplicaCount to at least 1, or add a trigger of another type",
         )
 
 
@@ -136,7 +232,7 @@ def _rival_autoscalers(resource: Resource, inputs: Inputs) -> list[Resource]:
 def rivals_of(resource: Resource, inputs: Inputs) -> list[Resource]:
     """Return the other scalers of a ScaledObject's target, which make the webhook reject it."""
     transfers = resource.get("metadata.annotations", {}).get(TRANSFER) == "true"
-    adopted = transfers and resource.get("spec.advanced.horizontalPodAutoscalerConfig.name")
+    adopted = transfers and resource.get(HPA_NAME)
     return [
         each
         for each in inputs.all(SCALED_OBJECT, resource.namespace)
@@ -193,6 +289,7 @@ def _is_exposed(service: Resource, inputs: Inputs) -> bool:
 @adapter("ScaledJob.keda.sh")
 def scaled_job(resource: Resource, _inputs: Inputs) -> Adapted:
     """Yield one of the Jobs that KEDA creates. Its restart policy defaults to OnFailure."""
+    yield from _check_triggers(resource)
     spec = resource.get("spec.jobTargetRef", {})
     pod = {"restartPolicy": "OnFailure", **resource.get("spec.jobTargetRef.template.spec", {})}
     template = {**resource.get("spec.jobTargetRef.template", {}), "spec": pod}
