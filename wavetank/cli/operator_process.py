@@ -22,6 +22,7 @@ from wavetank.cli.options import (
     positive_int,
     seconds,
     trace_folder_of,
+    warn,
     warn_if_unsaved,
 )
 from wavetank.cli.terminal import logged_status, print_line, print_result
@@ -94,6 +95,7 @@ def hunt_process(options: argparse.Namespace) -> int:
     config = load_cluster_config(options.manifests, options.manifest_gates)
     if options.controllers is not None:
         config = with_controllers(config, options.controllers)
+    _isolate()
     hunt = ProcessHunt(
         options.after_dashes,
         config,
@@ -126,6 +128,13 @@ def hunt_process(options: argparse.Namespace) -> int:
         )
     warn_if_unsaved(kept)
     return code
+
+
+def _isolate() -> None:
+    from wavetank.operators.process.isolation import prepare_isolation
+
+    if why := prepare_isolation():
+        warn(f"the operator can reach the network, and runs are sequential: {why}")
 
 
 def _print_details(
@@ -166,6 +175,7 @@ def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int
     if options.operator:
         raise BadInput("--operator takes either a Python file or a command after --, not both")
     plan = plan_of(trace, str(path))
+    _isolate()
     hunt = ProcessHunt(
         options.after_dashes,
         trace.config,

@@ -6,8 +6,8 @@ import json
 import os
 import signal
 import site
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
 from time import monotonic
 from typing import Any, NamedTuple
@@ -90,7 +90,8 @@ class ProcessGroup(Process):
     """A :class:`Process` together with the processes that it starts.
 
     It runs with ``home`` as its home directory, a kubeconfig for the API server at ``url``, and
-    the further environment ``variables``. Each start gives it a new ``clock``.
+    the further environment ``variables``. Each start gives it a new ``clock``, and takes
+    place ``inside`` its namespaces.
     """
 
     def __init__(
@@ -101,7 +102,9 @@ class ProcessGroup(Process):
         url: str,
         *,
         variables: Mapping[str, str] = {},
+        inside: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> None:
+        self._inside = inside
         self._environment = environment = isolated_environment(home, url, variables)
         words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
         super().__init__(name, words, home / "operator.log", env=environment)
@@ -133,7 +136,8 @@ class ProcessGroup(Process):
         super().start()
 
     def _launch(self, command: Sequence[str], **options: Any) -> int:
-        leader = super()._launch(command, **options)
+        with self._inside():
+            leader = super()._launch(command, **options)
         watch(-leader)
         self._scanned = 0.0
         return leader

@@ -23,8 +23,7 @@ from wavetank.model.api.custom import CustomResource
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.operators.cluster import OperatorCluster
-from wavetank.operators.process.group import ProcessGroup
-from wavetank.operators.process.listener import Listener
+from wavetank.operators.process.pod import OperatorPod
 from wavetank.operators.simulation import (
     CONTROLLER_DELAY_S,
     CONVERGENCE_TIMEOUT_S,
@@ -122,14 +121,14 @@ class ProcessSimulation(OperatorSimulation):
         self._updates: Counter[str] = Counter()
         self._timeouts: dict[str, float] = {}
         self._polled = self._deadline = monotonic()
-        self._listener = Listener(self.ask)
-        self.process = ProcessGroup(name, command, home, self._listener.url)
+        self.pod = OperatorPod(self, name, command, home)
+        self._listener, self.process = self.pod.listener, self.pod.process
 
     # -- The course of a run ----------------------------------------------------------------------
 
     def play(self) -> None:
         """Perform the whole run. Raises ``BadInput`` if the command cannot be executed."""
-        with closing(self._listener):
+        with closing(self.pod):
             try:
                 self._start()
                 for operation in self.errands:
@@ -343,7 +342,7 @@ class ProcessSimulation(OperatorSimulation):
         self.is_up, self._is_ready = True, False
         self._repeated.clear()
         self._note_activity()
-        self.process.start()
+        self.pod.start()
 
     def kill(self, seconds: float) -> None:
         """Kill the operator's processes now. It restarts after simulated ``seconds``."""
