@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from tests.support.real_programs import control_plane
+from tests.support.real_programs import control_plane, slow
 from wavetank.cli import main
 
 pytest.importorskip("h11", reason="pip install h11")
@@ -137,3 +137,31 @@ def test_workers_find_shrink_and_save_a_users_false_claim(wavetank, tmp_path):
     assert (done.returncode, found["invariant"], found["scenario"]) == (1, "at_most_one_pod", [])
     assert [each.name for each in (tmp_path / "traces").iterdir()] == [found["saved"][7:]]
     assert wavetank("replay", found["saved"], "--with", "claim.py").returncode == 1
+
+
+@slow
+def test_a_dask_worker_finds_a_users_false_claim(tmp_path, monkeypatch, capsys):
+    distributed = pytest.importorskip("distributed")
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "shop.yaml").write_text(MANIFEST)
+    (tmp_path / "claim.py").write_text(CLAIM)
+    with distributed.LocalCluster(
+        n_workers=1,
+        threads_per_worker=1,
+        host="127.0.0.1",
+        dashboard_address=None,
+        scheduler_kwargs={"dashboard_address": "127.0.0.1:0"},
+    ) as cluster:
+        words = [
+            "shop.yaml",
+            "--with",
+            "claim.py",
+            "--runs",
+            "1",
+            "--components",
+            "replicaset-controller",
+        ]
+        real = "--real", str(control_plane()), "--dask", cluster.scheduler_address
+        assert main(["hunt", *words, *real]) == 1
+    assert "at_most_one_pod" in capsys.readouterr().out
+    assert len(list((tmp_path / "traces").iterdir())) == 1
