@@ -17,10 +17,13 @@ from wavetank.model.api.access import (
     account_of,
     service_account_user,
 )
+from wavetank.model.api.carried import text_of
+from wavetank.model.apiserver.asks import Part
 from wavetank.model.apiserver.options import flag_in, query_of
-from wavetank.model.apiserver.rbac import Access, Policy
+from wavetank.model.apiserver.rbac import Access, Policy, cached_policy
 from wavetank.model.apiserver.rendering import HttpResponse, failure
-from wavetank.model.apiserver.routes import Place, take_apart
+from wavetank.model.apiserver.requests import Told
+from wavetank.model.apiserver.routes import Place, Route, take_apart
 
 _VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update"}
 
@@ -65,6 +68,17 @@ def denial(policy: Policy, user: User, access: Access) -> HttpResponse | None:
         "Forbidden",
         {key: value for key, value in details.items() if value},
     )
+
+
+def creation_denial(user: User, route: Route) -> Part:
+    """Return the 403 for a PUT or an apply that would create an object without ``create``, or None.
+
+    Models ``withAuthorization`` (handlers/update.go), which runs once the object is valid.
+    """
+    resource = f"{route.row.plural}/{route.subresource}".removesuffix("/")
+    access = Access("create", route.group, resource, route.namespace, route.name)
+    response = denial((yield from cached_policy()), user, access)
+    return None if response is None else Told(403, "Forbidden", text_of(response.body, "message"))
 
 
 def impersonated(name: str, groups: Sequence[str] = ()) -> User:

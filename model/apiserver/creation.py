@@ -37,12 +37,17 @@ from wavetank.model.sorts import Moment, Revision
 
 
 def create(
-    request: Create, now: Moment, terms: Terms = IN_WORLDS, version: Revision = 0
+    request: Create,
+    now: Moment,
+    terms: Terms = IN_WORLDS,
+    version: Revision = 0,
+    denied: Response | None = None,
 ) -> Handler:
     """Create the object if it is valid and its name is free.
 
     ``version`` is the resourceVersion that the client sent, which a new object must not have. The
-    storage layer rejects it, after all other checks.
+    storage layer rejects it, after all other checks. ``denied`` is the response to a valid object
+    if the user may not create it.
     """
     given = request.obj if terms.whole else kind_named(request.obj.kind).new(request.obj)
     obj = as_stored(given)
@@ -53,8 +58,8 @@ def create(
     if terms.in_full:  # otherwise a rejected object does not consume a generated name
         obj = yield from _named(obj)
     if isinstance(obj, Service) and terms.in_full:
-        return (yield from _with_addresses(evolve(about, obj=obj), now, terms, version))
-    obj = yield from _found_good(about, obj, now, terms)
+        return (yield from _with_addresses(evolve(about, obj=obj), now, terms, version, denied))
+    obj = yield from _found_good(about, obj, now, terms, denied)
     if isinstance(obj, Response):
         return obj
     is_definition = isinstance(obj, CustomResourceDefinition) and terms.in_full
@@ -78,7 +83,9 @@ LONGEST_PREFIX = 58
 """Maximum number of characters of ``generateName`` used in a generated name."""
 
 
-def _with_addresses(about: About, now: Moment, terms: Terms, version: int) -> Handler:
+def _with_addresses(
+    about: About, now: Moment, terms: Terms, version: int, denied: Response | None
+) -> Handler:
     """Create a Service with its addresses, and release them if the Service is rejected.
 
     Recent releases allocate before they validate, so an invalid Service holds addresses briefly.
@@ -90,7 +97,7 @@ def _with_addresses(about: About, now: Moment, terms: Terms, version: int) -> Ha
     allocated = yield from give_to(service, None, terms)
     if isinstance(allocated, Response):
         return allocated
-    validated = yield from _found_good(about, allocated, now, terms)
+    validated = yield from _found_good(about, allocated, now, terms, denied)
     response = (
         validated
         if isinstance(validated, Response)
@@ -101,7 +108,7 @@ def _with_addresses(about: About, now: Moment, terms: Terms, version: int) -> Ha
     return response
 
 
-def _found_good(about: About, obj: Any, now: Moment, terms: Terms) -> Part:
+def _found_good(about: About, obj: Any, now: Moment, terms: Terms, denied: Response | None) -> Part:
     """Validate and admit the object; return it ready to store, or the rejection."""
     causes = (*causes_of_sent(obj, terms.api_version), *custom_causes(obj, None, terms))
     metadata = obj.metadata
@@ -113,7 +120,7 @@ def _found_good(about: About, obj: Any, now: Moment, terms: Terms) -> Part:
     causes = tuple(new_selector_is_good(obj)) if isinstance(obj, Job) else ()
     if causes:
         return invalid(obj.kind, key_of(obj), causes)
-    rejection: Response | None = yield from refused(evolve(about, obj=obj), terms)
+    rejection: Response | None = denied or (yield from refused(evolve(about, obj=obj), terms))
     if rejection is not None:
         return rejection
     return as_in_storage(prepared_for_create(obj, now), terms) if terms.in_full else obj

@@ -212,7 +212,13 @@ def create_object(call: Call) -> Part:
 
 def created(call: Call, request: Create, version: int = 0, warnings: tuple[str, ...] = ()) -> Part:
     """Create the object, and render the response with the warnings of admission."""
-    response = yield from create(request, call.now, call.terms, version)
+    denied = None
+    if call.user is not None and call.route.name:  # a POST has no name, and is authorized already
+        # Imported on demand: most clients are administrators.
+        from wavetank.model.apiserver.authorization import creation_denial
+
+        denied = yield from creation_denial(call.user, call.route)
+    response = yield from create(request, call.now, call.terms, version, denied)
     if response.ok:
         warnings += yield from admission_warnings(About(CREATE, response.obj), call.terms)
     return answered(call, response, warnings)
@@ -324,7 +330,7 @@ def _replace_nothing(call: Call, obj: KubeObject) -> Part:
     if missing is not None:
         return missing
     new = tracked(call, as_stored(route.row.new(obj)))
-    return answered(call, (yield from create(Create(new), call.now, call.terms)))
+    return (yield from created(call, Create(new)))
 
 
 def patch_object(call: Call) -> Part:

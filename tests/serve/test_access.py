@@ -116,3 +116,33 @@ def test_webhooks_are_called_for_bindings_and_evictions():
             session, "POST", f"{PODS}/p/{subresource}", {"metadata": {"name": "p"}} | body
         )
         assert json.loads(response.content)["message"].endswith('service "gone" not found')
+
+
+def test_a_write_that_creates_an_object_needs_create():
+    session = Session(empty_cluster())
+    rbac_path = "/apis/rbac.authorization.k8s.io/v1/namespaces/default"
+    rules = [
+        {"apiGroups": ["*"], "resources": ["*"], "verbs": ["update", "patch"]},
+        {"apiGroups": ["*"], "resources": ["*"], "verbs": ["create"], "resourceNames": ["mine"]},
+    ]
+    head, subject = {"metadata": {"name": "edit"}}, {"kind": "User", "name": "bob"}
+    send(session, "POST", f"{rbac_path}/roles", head | {"rules": rules})
+    binding = {"roleRef": {"kind": "Role", "name": "edit"}, "subjects": [subject]}
+    send(session, "POST", f"{rbac_path}/rolebindings", head | binding)
+    lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease"}
+
+    def write(method, name, query="", **spec):
+        path = (
+            f"/apis/coordination.k8s.io/v1/namespaces/default/leases/{name}?fieldManager=x{query}"
+        )
+        type = "application/json" if method == "PUT" else "application/apply-patch+yaml"
+        body = lease | {"metadata": {"name": name}, "spec": spec}
+        return send(session, method, path, body, User("bob", ()), content_type=type)
+
+    assert write("PUT", "new").code == write("PATCH", "new", "&dryRun=All").code == 403
+    assert json.loads(write("PATCH", "new").content)["message"].startswith(
+        'leases.coordination.k8s.io "new" is forbidden: User "bob" cannot create resource "leases"'
+    )
+    assert write("PUT", "new", leaseDurationSeconds=-1).code == 422  # validation comes first
+    assert [write("PATCH", "mine", holderIdentity=each).code for each in "ab"] == [201, 200]
+    assert not session.broken

@@ -291,3 +291,16 @@ def test_a_denial_keeps_its_details_and_a_deletion_its_options(bare, hooks):
     denied = ask(bare, "DELETE", f"{MAPS}/a", {"propagationPolicy": "Orphan"})[1]
     assert denied["details"] == status["details"]
     assert hooks.requests[0][1]["options"]["propagationPolicy"] == "Orphan"
+
+
+@pytest.mark.parametrize(("policy", "code"), [("Fail", 403), ("Ignore", 201)])
+def test_an_error_in_match_conditions_is_forbidden_unless_ignored(bare, hooks, policy, code):
+    conditions = [{"name": "keyed", "expression": "object.data.absent == 'b'"}]
+    client = hooks.serve("c", allow)
+    register(bare, "validating", "c", client, matchConditions=conditions, failurePolicy=policy)
+    found, status, _ = ask(bare, "POST", MAPS, note(x="1"))
+    assert found == code and not hooks.requests
+    assert code == 201 or status["message"] == (
+        "configmaps \"a\" is forbidden: expression 'object.data.absent == 'b'' resulted in error: "
+        "no such key: absent"
+    )

@@ -43,7 +43,8 @@ examples:
 
 exit codes: the exit code of COMMAND if it is not 0, whatever the invariants say. Otherwise 0 no
 violation, 1 an invariant was violated, 2 bad input, 3 with --again, a client's requests differ from
-the recording, 130 no violation until COMMAND was interrupted.
+the recording, or no request was eligible for --fault-client, 130 no violation until COMMAND was
+interrupted.
 """
 
 
@@ -100,6 +101,18 @@ def add_to(commands: Any) -> None:
         help="Stand in for envtest: set USE_EXISTING_CLUSTER=true for COMMAND, and default to "
         "--controllers none --time 1",
     )
+    add(
+        "--as-is",
+        action="store_true",
+        help="Serve the manifests without the default objects and admission of a real cluster",
+    )
+    add(
+        "--allow-host",
+        action="append",
+        default=[],
+        metavar="NAME",
+        help="Also accept requests with this Host, such as host.docker.internal (repeatable)",
+    )
     add("--tls", action="store_true", help="Serve HTTPS, with tokens and in-cluster configuration")
     add(
         "--service-account",
@@ -135,6 +148,12 @@ def add_to(commands: Any) -> None:
         metavar="FAULT[@N][:REQUEST]",
         help="Inject one fault at a fixed point: lost, lost@2 at the second opportunity, or "
         "lost:'PUT */web' for a matching request (repeatable)",
+    )
+    add(
+        "--fault-client",
+        metavar="NAME",
+        help="Inject faults only into the requests whose User-Agent begins or ends with this name, "
+        "or into all (*) (default: manager with --envtest --faults, otherwise *)",
     )
     add("--record", type=Path, metavar="FILE", help="Save the whole session as a trace")
     add(
@@ -180,6 +199,8 @@ def run(options: argparse.Namespace) -> int:
                 "leave out manifests, --feature-gates, --faults and --fault"
             )
         faults = session.oddities
+    client = _fault_client(options, seed) if session is None else session.fault_client
+    without = (*validate_fault_names(options.without), *without)
     tls = options.tls or (options.service_account, options.service_account_dir) != (None, None)
     time_mode, controllers = ("1", "none") if options.envtest else ("quiet", "*")
     with (
@@ -188,7 +209,7 @@ def run(options: argparse.Namespace) -> int:
             config=None if session is None else session.config,
             model=session.world if session is not None else MODEL_NAMES[options.model],
             time=time_mode if options.time is None else options.time,
-            faults=FaultOptions(seed, faults, (*validate_fault_names(options.without), *without)),
+            faults=FaultOptions(seed, faults, without, client),
             port=options.port,
             save=folder,
             on_broken=tell,
@@ -197,7 +218,8 @@ def run(options: argparse.Namespace) -> int:
             webhook_services=dict(map(parse_service_port, options.webhook_service)),
             feature_gates=options.feature_gates,
             disable_admission_plugins=options.disable_admission_plugins,
-            as_is=session is not None,
+            as_is=options.as_is or session is not None,
+            allow_hosts=options.allow_host,
         ) as cluster,
         ExitStack() as files,
     ):
@@ -223,7 +245,7 @@ def run(options: argparse.Namespace) -> int:
         if options.record is not None:
             cluster.record(options.record)
         cluster.rest()
-        broken, notices = cluster.broken, cluster.notices
+        broken, notices, coverage = cluster.broken, cluster.notices, cluster.fault_coverage
         steps, unchecked = cluster.steps, len(cluster.unchecked)
         differences = (
             ()
@@ -232,13 +254,31 @@ def run(options: argparse.Namespace) -> int:
         )
     for each in (*notices, *differences):
         warn(each)
+    is_untested = False
+    if coverage is not None:
+        warn(str(coverage))
+        if is_untested := bool(client and coverage.requests and not coverage.eligible):
+            warn(
+                f"undecided: no request of the client {client!r} was eligible for a fault; give it "
+                f'the configuration rest.AddUserAgent(rest.CopyConfig(cfg), "{client}"), or pass '
+                "--fault-client '*'"
+            )
     found = f"{format_count(len(broken), 'invariant')} violated" if broken else "no violation found"
     failure = f"{options.after_dashes[0]} failed with exit code {code}; " if code else ""
     if is_interrupted:
         failure, code = "interrupted; ", 130 if code and not broken else 0
     skipped = f"; {format_count(unchecked, 'invariant')} not checked, as controllers are off"
     warn(f"{failure}{found} in {format_count(steps, 'step')}{skipped if unchecked else ''}")
-    return code or (1 if broken else 3 if differences else 0)
+    return code or (1 if broken else 3 if differences or is_untested else 0)
+
+
+def _fault_client(options: argparse.Namespace, seed: int | None) -> str:
+    """Return the name of the only client that gets faults, or "" for all."""
+    if options.fault_client is None:
+        return "manager" if options.envtest and seed is not None else ""
+    if options.faults is None and not options.fault:
+        raise BadInput("--fault-client selects the target of faults; add --faults all")
+    return "" if options.fault_client == "*" else str(options.fault_client)
 
 
 def _random_faults(options: argparse.Namespace) -> tuple[int | None, tuple[str, ...]]:

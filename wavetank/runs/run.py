@@ -195,6 +195,10 @@ class Run(Generic[W]):
         del self.actions[length:]
         self.world, self.readings = world, readings
 
+    def prepend(self, actions: Iterable[Action]) -> None:
+        """Restore the actions that led to the first of this run's, and were kept elsewhere."""
+        self.actions[:0] = actions
+
     def fold(self, length: int, compound: Action) -> None:
         """Replace the small steps after the first ``length`` actions, if any, by ``compound``."""
         if len(self.actions) > length:

@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, nullcontext
 from pathlib import Path
-from ssl import SSLContext
 from time import time as now
+from typing import TypeVar
 
 from attrs import evolve
 
@@ -30,6 +30,7 @@ from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.worlds.served_cluster import SYSTEM_NAMESPACES, complete_cluster
 from wavetank.model.worlds.served_cluster import with_namespaces as with_namespaces
 from wavetank.report.output_file import write_atomically
+from wavetank.serve.action_log import ActionLog
 from wavetank.serve.controller_selection import with_controllers
 from wavetank.serve.credentials import build_kubeconfig as build_kubeconfig
 from wavetank.serve.credentials import (
@@ -38,8 +39,8 @@ from wavetank.serve.credentials import (
     service_account_files,
     write_kubeconfig,
 )
-from wavetank.serve.fault_schedule import FaultSchedule
-from wavetank.serve.faults import FaultOptions
+from wavetank.serve.faults import FaultCoverage, FaultOptions
+from wavetank.serve.foreign_requests import parse_host
 from wavetank.serve.recorded_session import requests_of
 from wavetank.serve.server import HOST, SessionServer
 from wavetank.serve.session import SPARE_SERVER_LAGS, Session, SessionViolation
@@ -51,6 +52,9 @@ from wavetank.traces.trace_file import dump_trace, read_trace
 DEFAULT_NAMESPACES = SYSTEM_NAMESPACES
 
 MAX_FAULTS = 10_000
+
+T = TypeVar("T")
+_THREAD = "wavetank serve"
 
 
 def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
@@ -64,7 +68,9 @@ def empty_cluster() -> KubeConfig:
     return complete_cluster(KubeConfig(objects=()))
 
 
-def load_cluster_config(paths: Sequence[str], feature_gates: str = "") -> KubeConfig:
+def load_cluster_config(
+    paths: Sequence[str], feature_gates: str = "", *, as_is: bool = False
+) -> KubeConfig:
     """Load a complete cluster from manifests, or an empty one if there are none.
 
     ``feature_gates`` is a list such as ``A=true,B=false``. Raises ``BadInput``.
@@ -76,7 +82,7 @@ def load_cluster_config(paths: Sequence[str], feature_gates: str = "") -> KubeCo
 
         with gated_fields.feature_gates(feature_gates) if settings else nullcontext():
             config = load_manifest_world(paths).config
-    return complete_cluster(config, settings)
+    return with_namespaces(config) if as_is else complete_cluster(config, settings)
 
 
 def _gate_settings(text: str) -> dict[str, bool]:
@@ -181,14 +187,19 @@ class Cluster:
         return self._door.session.notices
 
     @property
+    def fault_coverage(self) -> FaultCoverage | None:
+        """How many requests were eligible for a fault and how many got one; None without faults."""
+        return None if self._door.faults is None else self._door.faults.coverage()
+
+    @property
     def steps(self) -> int:
         """The number of actions so far."""
-        return len(self._door.session.run.actions)
+        return self._do(lambda: self._door.session.steps)
 
     @property
     def requests(self) -> tuple[Call, ...]:
         """The requests that clients have sent so far."""
-        return requests_of(self._door.session.run.actions)
+        return self._do(lambda: requests_of(self._door.session.actions()))
 
     @property
     def watches(self) -> tuple[str, ...]:
@@ -202,7 +213,7 @@ class Cluster:
         """
         if path.exists():
             read_trace(path)
-        write_atomically(path, dump_trace(self._door.session.trace()))
+        write_atomically(path, dump_trace(self._do(self._door.session.trace)))
 
     def settle(self) -> None:
         """Run the controllers, the scheduler and the kubelets until they are idle."""
@@ -224,18 +235,20 @@ class Cluster:
         """
         self._do(self._door.session.rest)
 
-    def _do(self, work: Callable[[], None]) -> None:
-        done: Future[None] = Future()
+    def _do(self, work: Callable[[], T]) -> T:
+        """Run ``work`` in the server's thread, or here if that is the caller's or has ended."""
+        if not self._loop.is_running() or threading.current_thread().name == _THREAD:
+            return work()
+        done: Future[T] = Future()
 
         def run() -> None:
             try:
-                work()
-                done.set_result(None)
+                done.set_result(work())
             except BaseException as error:
                 done.set_exception(error)
 
         self._loop.call_soon_threadsafe(run)
-        done.result()
+        return done.result()
 
 
 @keyword_aliases(world="model")
@@ -255,6 +268,7 @@ def serving(
     as_is: bool = False,
     tls: bool = False,
     webhook_services: Mapping[str, int] | None = None,
+    allow_hosts: Sequence[str] = (),
 ) -> Iterator[Cluster]:
     """Serve a cluster for the duration of a ``with`` block.
 
@@ -267,20 +281,22 @@ def serving(
     - ``controllers``: the built-in components to run, such as ``*,-scheduler`` or ``none``.
     - ``feature_gates``: the gates that differ from their defaults, such as ``A=true,B=false``.
     - ``disable_admission_plugins``: the plugins that do not run, such as ``ServiceAccount``.
-    - ``as_is``: serve ``config`` without adding the behaviour and objects of a real cluster.
+    - ``as_is``: do not add the behaviour and objects of a real cluster.
     - ``tls``: serve HTTPS, and require tokens.
     - ``webhook_services``: the port on 127.0.0.1 for each webhook Service, by ``namespace/name``.
+    - ``allow_hosts``: further names by which clients may reach the server.
 
     Raises ``BadInput`` for invalid arguments.
     """
     pace = TimeMode.parse(time)
     if config is None:
-        config = load_cluster_config(paths, feature_gates)
+        config = load_cluster_config(paths, feature_gates, as_is=as_is)
     elif not as_is:
         config = complete_cluster(config, _gate_settings(feature_gates))
     config = _without_admission_plugins(config, disable_admission_plugins)
     config = with_controllers(config, controllers)
-    context, authority = server_certificate() if tls else (None, "")
+    hosts = tuple(map(parse_host, allow_hosts))
+    context, authority = server_certificate(*hosts) if tls else (None, "")
     if authority:
         config = _with_root_ca(config, authority)
     if pace.is_real and not config.begins:
@@ -294,16 +310,23 @@ def serving(
         folder=save,
         on_broken=on_broken,
     )
+    session.earlier = ActionLog()
     if pace.works:
         session.settle()
     loop = asyncio.new_event_loop()
-    thread = threading.Thread(target=loop.run_forever, name="wavetank serve", daemon=True)
+    thread = threading.Thread(target=loop.run_forever, name=_THREAD, daemon=True)
     thread.start()
     try:
         with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
-            door = asyncio.run_coroutine_threadsafe(
-                _create_server(session, pace, fate, context, webhook_services), loop
-            ).result()
+            door = SessionServer(
+                session,
+                pace,
+                fate,
+                tls=context,
+                webhook_services=webhook_services,
+                allow_hosts=hosts,
+                fault_client=chosen.client,
+            )
             try:
                 number = asyncio.run_coroutine_threadsafe(door.start(port), loop).result()
             except OSError as error:
@@ -338,13 +361,3 @@ def _session_class(world: str) -> type[Session]:
     from wavetank.serve.replicated import ReplicatedSession
 
     return ReplicatedSession
-
-
-async def _create_server(
-    session: Session,
-    pace: TimeMode,
-    fate: FaultSchedule | None,
-    tls: SSLContext | None,
-    webhook_services: Mapping[str, int] | None,
-) -> SessionServer:
-    return SessionServer(session, pace, fate, tls=tls, webhook_services=webhook_services)

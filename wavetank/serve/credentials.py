@@ -14,8 +14,8 @@ from typing import Any
 from wavetank.support.errors import BadInput, truncate_name
 
 
-def server_certificate() -> tuple[ssl.SSLContext, str]:
-    """Return a TLS context for 127.0.0.1 and the certificate of its new CA, in PEM.
+def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:
+    """Return a TLS context for 127.0.0.1 and ``names``, and its new CA's certificate in PEM.
 
     The CA's key is discarded. Raises ``BadInput`` if trustme is not installed.
     """
@@ -25,7 +25,7 @@ def server_certificate() -> tuple[ssl.SSLContext, str]:
         raise BadInput("--tls needs trustme, which is not installed: pip install trustme") from None
     authority = trustme.CA(organization_name="wavetank")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    authority.issue_cert("127.0.0.1", "localhost").configure_cert(context)
+    authority.issue_cert("127.0.0.1", "localhost", *names).configure_cert(context)
     return context, authority.cert_pem.bytes().decode()
 
 

@@ -17,6 +17,9 @@ from wavetank.model.cluster.events import Report
 MAX_EVENTS = 1000
 """Maximum number of distinct Events that are remembered. The oldest are dropped."""
 
+EVENT_TTL_S = 3600
+"""The default of the API server's ``--event-ttl``."""
+
 Write = Callable[[str, str, str, dict[str, Any]], int]
 """Sends a request, given its field manager, method, path and body, and returns the status code."""
 

@@ -229,6 +229,7 @@ class FaultSchedule:
     - ``without``: the names of fault types that are never drawn.
     - ``one_in``: per category, one event in this many gets a fault, on average.
     - ``most``: the maximum number of faults drawn in the run.
+    - ``is_brief``: whether every drawn fault has its shortest duration.
     """
 
     seed: int = 0
@@ -239,6 +240,7 @@ class FaultSchedule:
     without: tuple[str, ...] = (LEADER_LOSS.what,)
     one_in: Mapping[str, int] = FAULT_ONE_IN
     most: float = MAX_FAULTS_PER_RUN
+    is_brief: bool = field(default=False, kw_only=True)
     _met: Counter[InjectedFault] = field(factory=Counter)
 
     def of(self, sort: str, where: str, without: Collection[str] = ()) -> InjectedFault | None:
@@ -284,5 +286,5 @@ class FaultSchedule:
             where,
             number,
             fault_type.what,
-            fault_type.seconds[drawn % len(fault_type.seconds)],
+            fault_type.seconds[0 if self.is_brief else drawn % len(fault_type.seconds)],
         )

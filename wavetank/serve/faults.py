@@ -7,10 +7,12 @@ restart. Durations are in simulated seconds.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 
 from attrs import define, evolve, field, frozen
 
+from wavetank.invariants.plurals import format_count
 from wavetank.model.api.json_text import json_text
 from wavetank.model.apiserver.options import flag_in, query_of
 from wavetank.model.apiserver.routes import take_apart
@@ -47,6 +49,9 @@ OTHER_CLIENT = "another-client"
 
 _TOUCH_ANNOTATION = "kopf.zalando.org/touched-by-wavetank"
 """kopf does not call update handlers for a change under this prefix."""
+
+_CRD_PATH = "/apis/apiextensions.k8s.io/"
+_LEASE_PATH = "/apis/coordination.k8s.io/"
 
 _SERVE_ONE_IN = {READS: 8, WRITES: 8, WATCH: 8, CONTROLLERS: 32}
 _RECOVERY_DELAY_S = 120
@@ -124,6 +129,10 @@ class FaultInjector:
     - ``session``, ``fate``: the session and its fault schedule.
     - ``late``: the delay of the response to the last request, in seconds.
     - ``mends``: pending recovery actions, each with its due time.
+    - ``client``: the only client that gets faults, or "" for all. Its start-up is spared: faults
+      begin with the first write after its first request, and never affect CRDs.
+    - ``requests``, ``eligible``: the number of requests, and of events that could have got a
+      fault, by category.
     """
 
     session: Session
@@ -132,12 +141,40 @@ class FaultInjector:
     mends: list[tuple[int, Action]] = field(factory=list)
     _held: dict[str, float] = field(factory=dict)
     _next: dict[str, InjectedFault | None] = field(factory=dict)
+    client: str = field(default="", kw_only=True)
+    requests: int = field(default=0, init=False)
+    eligible: Counter[str] = field(factory=Counter, init=False)
+    _spared_watches: set[str] = field(factory=set, init=False)
+    _is_selected: bool = field(default=True, init=False)
+    _has_connected: bool = field(default=False, init=False)
+    _has_started: bool = field(default=False, init=False)
+
+    def begin(self, user_agent: str) -> None:
+        """Note who sends the next request. ``rest.AddUserAgent`` appends a name after a slash."""
+        names = (user_agent.split("/")[0].split(" ")[0], user_agent.rpartition("/")[2])
+        self._is_selected = not self.client or self.client in names
+
+    def opened(self, watch: str) -> None:
+        """Note that the last request has opened a watch."""
+        self._held.pop(watch, None)  # an earlier watch had this name
+        self._next.pop(watch, None)
+        (self._spared_watches.discard if self._is_selected else self._spared_watches.add)(watch)
+
+    def _draw(self, sort: str, where: str, without: Collection[str] = ()) -> InjectedFault | None:
+        if self.client and (not self._has_started or _CRD_PATH in where):
+            return None
+        self.eligible[sort] += 1
+        return self.fate.of(sort, where, without)
 
     def alter(self, call: Call) -> Call:
         """Return a client's request as it reaches the API server, with any fault applied."""
         sort = READS if call.method == "GET" else WRITES
         shape = request_shape(call.method, call.path)
-        fault = self.fate.of(sort, f"{call.client} {shape}", tuple(inapplicable_faults(shape)))
+        self.requests += 1
+        self._has_connected |= self._is_selected
+        self._has_started |= self._has_connected and sort == WRITES and _LEASE_PATH not in shape
+        where, without = f"{self.client or call.client} {shape}", tuple(inapplicable_faults(shape))
+        fault = self._draw(sort, where, without) if self._is_selected else None
         self.late = fault.seconds if fault is not None and fault.what == SLOW else 0
         if fault is not None and fault.what == "conflict":
             touch_object(self.session, call.path)
@@ -146,7 +183,7 @@ class FaultInjector:
 
     def turn(self) -> None:
         """Possibly crash a component just before the controllers run."""
-        fault = self.fate.of(CONTROLLERS, "", ("late",))
+        fault = self._draw(CONTROLLERS, "", ("late",)) if self._is_selected else None
         if fault is not None:
             until = self.session.now + _RECOVERY_DELAY_S
             self.mends += [(until, action) for action in crash_component(self.session, fault.what)]
@@ -160,9 +197,11 @@ class FaultInjector:
 
     def of_events(self, watch: str) -> str | None:
         """Return the fault for pending events: "", ``doubled``, ``dropped``, or None if delayed."""
+        if watch in self._spared_watches:
+            return ""
         if watch not in self._next:
             path = watches_of(self.session.plane)[watch].request.path
-            fault = self._next[watch] = self.fate.of(WATCH, f"{watch} {path}")
+            fault = self._next[watch] = self._draw(WATCH, f"{watch} {path}")
             if fault is not None and fault.what == "late":
                 self._held[watch] = self.session.now + fault.seconds
         if self._held.get(watch, 0) > self.session.now:
@@ -176,6 +215,42 @@ class FaultInjector:
         """Whether a recovery action or a delayed delivery is still pending."""
         return bool(self.mends or self._held)
 
+    def coverage(self) -> FaultCoverage:
+        """Return how many requests and watch deliveries could have got a fault, and did."""
+        hit, eligible = Counter(each.sort for each in self.fate.struck), self.eligible
+        return FaultCoverage(
+            self.requests,
+            eligible[READS] + eligible[WRITES],
+            hit[READS] + hit[WRITES],
+            eligible[WATCH],
+            hit[WATCH],
+            hit[CONTROLLERS],
+        )
+
+
+@frozen
+class FaultCoverage:
+    """What the faults of a session covered.
+
+    - ``requests``, ``eligible``, ``hit``: all requests, those that could get a fault, and did.
+    - ``deliveries``, ``deliveries_hit``: the last two counts for deliveries of watch events.
+    - ``crashes``: the number of crashed components.
+    """
+
+    requests: int = 0
+    eligible: int = 0
+    hit: int = 0
+    deliveries: int = 0
+    deliveries_hit: int = 0
+    crashes: int = 0
+
+    def __str__(self) -> str:
+        return (
+            f"faults hit {self.hit:,} of {format_count(self.eligible, 'eligible request')} "
+            f"({self.requests:,} in all) and {self.deliveries_hit:,} of {self.deliveries:,} watch "
+            f"deliveries, and crashed {format_count(self.crashes, 'component')}"
+        )
+
 
 @frozen
 class FaultOptions:
@@ -184,11 +259,13 @@ class FaultOptions:
     - ``seed``: the seed for random faults, or None for no random faults.
     - ``given``: specific faults to inject instead.
     - ``without``: the names of fault types that are never drawn.
+    - ``client``: the name in the ``User-Agent`` of the only client that gets faults, or "".
     """
 
     seed: int | None = None
     given: tuple[InjectedFault, ...] = ()
     without: Collection[str] = ()
+    client: str = ""
 
     def fate(self, *, is_replicated: bool = False) -> FaultSchedule | None:
         """Return the fault schedule for these options, or None if no faults are requested.
@@ -212,6 +289,7 @@ class FaultOptions:
             without=without,
             one_in=_SERVE_ONE_IN,
             most=float("inf"),
+            is_brief=bool(self.client),  # the other clients wait for it, in real time
         )
 
 

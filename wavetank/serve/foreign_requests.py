@@ -6,16 +6,31 @@ A foreign ``Host`` is the mark of DNS rebinding, and a foreign ``Origin`` of a c
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
-_OWN_HOST = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:[0-9]{1,5})?", re.IGNORECASE)
+from wavetank.support.errors import BadInput, short_repr
+
+_OWN_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 
 
-def why_foreign(headers: Mapping[str, str], scheme: str) -> str:
+def parse_host(name: str) -> str:
+    """Return the argument of ``--allow-host`` in lower case. Raises ``BadInput``."""
+    if not re.fullmatch(r"[\w-]{1,63}(\.[\w-]{1,63})*", name, re.ASCII):
+        raise BadInput(
+            f"--allow-host {short_repr(name)}: expected a host name or an IPv4 address without a "
+            "port, such as host.docker.internal"
+        )
+    return name.lower()
+
+
+def why_foreign(headers: Mapping[str, str], scheme: str, allowed: Collection[str] = ()) -> str:
     """Return why a request is refused, or "". Any port is accepted, so that tunnels work."""
     host = headers.get("host")
-    if host is not None and not _OWN_HOST.fullmatch(host):
-        return "the Host header must be 127.0.0.1 or localhost"
+    if host is not None and re.sub(r":[0-9]{1,5}$", "", host.lower()) not in (
+        *_OWN_HOSTS,
+        *allowed,
+    ):
+        return "the Host header must be 127.0.0.1 or localhost, or a name given to --allow-host"
     if "origin" in headers and headers["origin"].lower() != f"{scheme}://{host}".lower():
         return "requests from another Origin are not accepted"
     return ""

@@ -25,7 +25,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Observation
 from wavetank.model.worlds.served_cluster import bootstrap_objects
 from wavetank.serve.container_outputs import ContainerOutputs
-from wavetank.serve.event_recorder import EventRecorder
+from wavetank.serve.event_recorder import EVENT_TTL_S, MAX_EVENTS, EventRecorder
 from wavetank.serve.unenforced import uncalled_webhooks, unenforced
 
 SYSTEM = "wavetank/system"
@@ -61,6 +61,7 @@ class OnDemand:
         self._rules = plane.admission.rules if plane.admission else None
         self._events, self._outputs = EventRecorder(), ContainerOutputs()
         self._bootstrapped: set[tuple[str, str, str]] = set()
+        self._event_times: dict[str, int] = {}
         self._are_events_watched = self._pods_changed = False
         self._has_controllers = any(name.endswith("-controller") for name in plane.names)
         self.notices: list[str] = []
@@ -81,6 +82,10 @@ class OnDemand:
                 was = seen.before and seen.before.status.phase
                 if was == "Pending" and seen.obj.status.phase in ("Running", "Succeeded"):
                     self._outputs.add(seen.obj, plane)
+            elif seen.kind == "Event":
+                self._event_times.pop(seen.key, None)
+                if seen.verb != "deleted":
+                    self._event_times[seen.key] = plane.clock
             elif (seen.kind, seen.verb) == ("Namespace", "deleted"):
                 self._events.forget_namespace(seen.key)
 
@@ -133,6 +138,15 @@ class OnDemand:
                     self._notice((message,))
         if self._are_events_watched:
             self._events.flush(self._write)
+        self._expire_events(plane.clock)
+
+    def _expire_events(self, now: int) -> None:
+        """Delete expired Events. The latest stay, as a simulated hour can pass in a second."""
+        times = self._event_times
+        while len(times) > MAX_EVENTS and times[key := next(iter(times))] <= now - EVENT_TTL_S:
+            del times[key]
+            namespace, _, name = key.partition("/")
+            self._send(Call(SYSTEM, "DELETE", f"/api/v1/namespaces/{namespace}/events/{name}"))
 
     def _unenforced(self, obj: Any, before: Any) -> Iterator[str]:
         yield from unenforced(obj, before, self._rules)

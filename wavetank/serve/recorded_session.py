@@ -34,12 +34,14 @@ class RecordedSession:
     - ``config``, ``world``: its cluster, as arguments for ``serving``.
     - ``oddities``: the faults that were injected.
     - ``requests``: the requests that its clients sent.
+    - ``fault_client``: the only client that got faults, or "".
     """
 
     config: KubeConfig
     world: str
     oddities: tuple[InjectedFault, ...]
     requests: tuple[Call, ...]
+    fault_client: str = ""
 
 
 def read_session(path: Path) -> RecordedSession:
@@ -57,7 +59,8 @@ def read_session(path: Path) -> RecordedSession:
         oddities = tuple(InjectedFault(**each) for each in faults)
     except (TypeError, ValueError):
         raise BadInput(f"{path}: made_by.faults: expected a list of injected faults") from None
-    return RecordedSession(config, world, oddities, requests_of(trace.actions))
+    client = trace.made_by.get("fault_client", "")
+    return RecordedSession(config, world, oddities, requests_of(trace.actions), client)
 
 
 def requests_of(actions: Iterable[Action]) -> tuple[Call, ...]:

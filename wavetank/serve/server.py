@@ -70,13 +70,14 @@ class _OpenWatch:
         self.marked = 0
         self.converter: EventConverter | None = None
         self.converting = False
+        self.timeout: asyncio.TimerHandle | None = None
 
 
 class SessionServer:
     """The HTTP server for a session. The session uses simulated seconds, the server real ones.
 
     With a ``tls`` context it serves HTTPS and requires tokens. ``webhook_services`` has the
-    loopback port of each webhook Service.
+    loopback port of each webhook Service. ``allow_hosts`` are further names of the server.
     """
 
     def __init__(
@@ -87,16 +88,19 @@ class SessionServer:
         *,
         tls: SSLContext | None = None,
         webhook_services: Mapping[str, int] | None = None,
+        allow_hosts: Sequence[str] = (),
+        fault_client: str = "",
     ) -> None:
+        self._hosts = allow_hosts
         self.scheme, self._tls = "http" if tls is None else "https", tls
         self.tokens = TokenIssuer(is_required=tls is not None)
         self._webhooks = WebhookCaller(session, webhook_services or {})
         self._calling = 0
         self._conversions: set[asyncio.Task[None]] = set()
         self.session, self.pace = session, pace
-        self.faults = FaultInjector(session, fate) if fate is not None else None
+        self.faults = None if fate is None else FaultInjector(session, fate, client=fault_client)
         if self.faults is not None:
-            session.struck = self.faults.fate.struck
+            session.struck, session.fault_client = self.faults.fate.struck, fault_client
         session.alter = self._alter
         self._open: dict[str, _OpenWatch] = {}
         self._connections: set[Connection] = set()
@@ -202,8 +206,11 @@ class SessionServer:
         """Keep a watch open until the client disconnects, it times out or the model ends it."""
         each = self._open[stream.watch] = _OpenWatch(connection, stream)
         each.converter = self._webhooks.converter_of(stream.watch)
+        if self.faults is not None:
+            self.faults.opened(stream.watch)
         if stream.seconds:
-            asyncio.get_running_loop().call_later(stream.seconds, self._time_is_up, each)
+            loop = asyncio.get_running_loop()
+            each.timeout = loop.call_later(stream.seconds, self._time_is_up, each)
         self._deliver()
 
     def reads_again(self) -> None:
@@ -268,6 +275,8 @@ class SessionServer:
     def _end(self, each: _OpenWatch) -> None:
         """End a watch and release its name."""
         name = each.stream.watch
+        if each.timeout is not None:
+            each.timeout.cancel()
         if self._open.get(name) is each:
             del self._open[name]
             self.session.hang_up(name)
@@ -306,7 +315,7 @@ class SessionServer:
 
     def answer(self, request: IncomingRequest) -> Answer | Callable[[], Awaitable[Answer]]:
         """Authenticate and handle a request, or return a function that calls its webhooks first."""
-        if why := why_foreign(request.headers, self.scheme):
+        if why := why_foreign(request.headers, self.scheme, self._hosts):
             return error_response(403, why, "Forbidden")
         if self.tokens.is_required or "authorization" in request.headers:
             user = self.tokens.user_of(self.session.plane, request.headers.get("authorization", ""))
@@ -345,6 +354,8 @@ class SessionServer:
     ) -> Answer | Callout:
         """Handle a request, unless a webhook has yet to be called. An exception becomes a 500."""
         self._webhooks.replies = replies
+        if self.faults is not None:
+            self.faults.begin(request.headers.get("user-agent", ""))
         try:
             answer = handle_request(self.session, request, self.tokens)
         except WebhookPending as pending:
@@ -370,4 +381,5 @@ class SessionServer:
             self.move(self.session.settle)
         else:
             self._deliver()
+            self.session.compact()
         self._asked.set()

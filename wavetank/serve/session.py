@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -55,6 +56,7 @@ from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action, Model, NotEnabled, Observation, Row, Transition
 from wavetank.runs.run import Run
 from wavetank.runs.step_failures import EVERY_STEP_ENDS
+from wavetank.serve.action_log import BATCH, ActionLog
 from wavetank.serve.fault_schedule import InjectedFault
 from wavetank.serve.idle_controllers import MAY_LAG, idle_for
 from wavetank.serve.on_demand import OnDemand
@@ -158,7 +160,8 @@ class Session:
     - ``alter``: a hook that may modify each request before it reaches the API server.
     - ``lags``: whether the spare API servers lag behind etcd.
     - ``loses_leader``: whether a replicated etcd loses its leader during the next request.
-    - ``struck``: the faults injected so far, for the trace.
+    - ``struck``, ``fault_client``: the faults so far and their only client, for the trace.
+    - ``earlier``: if set, it takes the older actions over from ``run``.
     """
 
     LAYER = "served"
@@ -185,6 +188,8 @@ class Session:
         self.lags = True
         self.loses_leader = False
         self.struck: Sequence[InjectedFault] = ()
+        self.fault_client = ""
+        self.earlier: ActionLog | None = None
         self._told = -1
         self._past: deque[tuple[int, int]] = deque()
         self._holds_jobs = False
@@ -201,6 +206,15 @@ class Session:
     def now(self) -> int:
         """The API servers' clock, in seconds since the Unix epoch."""
         return self.plane.clock
+
+    @property
+    def steps(self) -> int:
+        """The number of actions so far."""
+        return len(self.earlier or ()) + len(self.run.actions)
+
+    def actions(self) -> Iterable[Action]:
+        """Return all actions so far."""
+        return chain(self.earlier or (), self.run.actions)
 
     @property
     def waits(self) -> bool:
@@ -321,6 +335,10 @@ class Session:
                 self._told = revision
                 break
             idle_at = revision
+        self.compact()
+
+    def compact(self) -> None:
+        """Compact etcd's history if it has become long."""
         if len(self.plane.store.history) > MAX_HISTORY_EVENTS:
             self.take(Compact())
 
@@ -361,7 +379,7 @@ class Session:
         trace = Trace(
             model=run.layer.name,
             config=run.config,
-            actions=tuple(run.actions),
+            actions=tuple(self.actions()),
             invariant=EVERY_STEP_ENDS.name,
             evidence=(),
             verdict="held",
@@ -376,7 +394,8 @@ class Session:
         if not self.struck:
             return trace
         faults = json_text([asdict(each) for each in self.struck])
-        return evolve(trace, made_by={**trace.made_by, "faults": faults})
+        client = {"fault_client": self.fault_client} if self.fault_client else {}
+        return evolve(trace, made_by={**trace.made_by, "faults": faults, **client})
 
     def take(self, action: Action) -> None:
         """Perform an action if it is enabled."""
@@ -405,6 +424,8 @@ class Session:
                 self._keep(each)
             run.cuts = []
             run.set_outcome((), run.calm)
+        if len(run.actions) >= BATCH and self.earlier is not None and self.earlier.add(run.actions):
+            run.roll_back(run.world, run.readings, 0)
         seen = run.seen
         if self._on_demand is not None:
             self._on_demand.observe(seen, self.plane)
@@ -445,6 +466,7 @@ class Session:
 
     def _report(self, run: Run[ControlPlane], finding: Finding) -> None:
         alone = Run.resume(run)
+        alone.prepend(self.earlier or ())
         alone.set_outcome((finding,), run.calm)
         trace = build_trace(alone, None, "serve", None, digested=False)  # clients are waiting
         trace = self._signed(trace)

@@ -14,8 +14,15 @@ from uuid import uuid4
 
 from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.json_text import json_object, json_text, json_value
+from wavetank.model.api.structural.rules import Failed
 from wavetank.model.api.wire import thaw
-from wavetank.model.apiserver.admission.recorded import CONVERT, VALIDATE, Callout, WebhookReply
+from wavetank.model.apiserver.admission.recorded import (
+    CONDITION_ERROR,
+    CONVERT,
+    VALIDATE,
+    Callout,
+    WebhookReply,
+)
 from wavetank.serve.webhook_client import WebhookError, post
 from wavetank.support.cel import cel_rules
 
@@ -39,7 +46,7 @@ async def replies_to(callout: Callout, services: Mapping[str, int]) -> list[Webh
 
 def _meets_conditions(callout: Callout, request: dict[str, Any]) -> bool:
     """Evaluate ``matchConditions``. One false condition outweighs the errors of the others."""
-    errors = []
+    errors, unsupported = [], []
     for _, condition in items_of(callout.webhook, "matchConditions"):
         rules, expression = cel_rules(), text_of(condition, "expression")
         if rules is None:
@@ -49,10 +56,16 @@ def _meets_conditions(callout: Callout, request: dict[str, Any]) -> bool:
         result = rules.evaluate(expression, variables) if rules.understands(expression) else None
         if result is False:
             return False
-        if result is not True:
-            errors.append(text_of(condition, "name"))
+        if isinstance(result, Failed):
+            errors.append(f"expression '{expression}' resulted in error: {result}")
+        elif result is not True:
+            unsupported.append(text_of(condition, "name"))
+    if unsupported:
+        raise WebhookError(f"not called: cannot evaluate matchConditions {', '.join(unsupported)}")
     if errors:
-        raise WebhookError(f"not called: cannot evaluate matchConditions {', '.join(errors)}")
+        raise WebhookError(
+            CONDITION_ERROR + (f"[{', '.join(errors)}]" if errors[1:] else errors[0])
+        )
     return True
 
 

@@ -23,6 +23,7 @@ from wavetank.model.apiserver.admission.about import CREATE, DELETE, About
 from wavetank.model.apiserver.admission.behaviour import Verdict
 from wavetank.model.apiserver.admission.lifecycle import definition_of
 from wavetank.model.apiserver.admission.recorded import (
+    CONDITION_ERROR,
     SCALE,
     Callout,
     Recorded,
@@ -64,6 +65,8 @@ def called(hook: Rest, about: About, terms: Terms, phase: str) -> Part:
         yield from call_out(Callout(phase, hook, freeze(request), (call,)))
     (reply,) = recorded.replies_to((call,))
     if reply.failure and text_of(hook, "failurePolicy") != "Ignore":
+        if reply.failure.startswith(CONDITION_ERROR):
+            return about.refused(reply.failure.removeprefix(CONDITION_ERROR))
         return hooks.internal_error(f'failed calling webhook "{name}": {reply.failure}')
     if reply.denial:
         return _denied(name, reply)

@@ -19,6 +19,8 @@ from wavetank.model.values import frozen
 
 MUTATE, REINVOKE, VALIDATE, CONVERT = "mutate", "reinvoke", "validate", "convert"
 SCALE = "scale"
+CONDITION_ERROR = "matchConditions: "
+"""The prefix of a ``failure`` that is an error in the webhook's conditions, not in the call."""
 
 
 @frozen
