@@ -62,8 +62,14 @@ def _job(old: Status, new: Status, obj: Any) -> Causes:
     yield from _grow(old, new, "failed", *(() if is_elastic else ("succeeded",)))
     if "ready" in new:
         yield from _at_most(new, "active", "ready")
-    if old.get("startTime") not in (None, new.get("startTime")) and not obj.spec.suspend:
+    may_restart = obj.spec.suspend or (_suspended(old), _suspended(new)) == ("True", "False")
+    if old.get("startTime") not in (None, new.get("startTime")) and not may_restart:
         yield Cause("status.startTime", REQUIRED, "stays as it is unless the Job is suspended")
+
+
+def _suspended(status: Status) -> str | None:
+    conditions = status.get("conditions", ())
+    return next((e.get("status") for e in conditions if e.get("type") == "Suspended"), None)
 
 
 def _balanced(old: Status, new: Status, obj: Any) -> Causes:
