@@ -245,7 +245,8 @@ def _blockers(
                 is_held = not set(obj.metadata.finalizers) <= set(COLLECTOR_FINALIZERS)
                 is_stopping = isinstance(obj, Pod) and is_deleting(obj)
                 is_missed = f"{obj.kind} {key_of(obj)}" in missed
-                if is_held or is_stopping or is_missed or is_out_of_scope(obj, each):
+                is_invalid = any(is_out_of_scope(obj, e) for e in obj.metadata.owner_references)
+                if is_held or is_stopping or is_missed or is_invalid:
                     yield obj.metadata.uid
                 if obj.metadata.uid in (*above, uid):
                     yield CYCLE
