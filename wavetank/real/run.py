@@ -43,6 +43,9 @@ Attempt = Callable[[Action], bool]
 PHASE = 0.2
 """The fraction of a second by which the programs' clocks are ahead of the model's at first."""
 
+MAX_PHASE = 0.95
+"""A later phase becomes the next second, which a program might reach anyway while it works."""
+
 MAX_REQUESTS = 1500
 """The number of requests after which a run cannot be judged."""
 
@@ -277,6 +280,8 @@ class RealRun(Run[ControlPlane]):
     def _pass(self, component: RealComponent, seconds: float) -> None:
         """Let a short time pass for a program. Whole seconds are steps of the model."""
         whole, self.phase = divmod(self.phase + seconds, 1)
+        if self.phase > MAX_PHASE:
+            whole, self.phase = whole + 1, 0.0
         if self.why_real_time:
             component.sleep(seconds)
         if whole:
