@@ -98,6 +98,7 @@ def hunt_real(
 def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHunt, HuntRequest]:
     from wavetank.real.cluster import obstacle_to, replaceable_components
     from wavetank.real.hunt import RealHunt
+    from wavetank.real.invariants import is_always_checked
     from wavetank.real.programs import PROGRAMS
     from wavetank.real.releases import find_release, holds_release
     from wavetank.real.trials import seeds_by_subject
@@ -134,7 +135,7 @@ def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHu
         warn(remark)
     limits = options.timeout, options.runs, options.findings
     hunt = RealHunt(releases, words, tuple(options.extensions), components, *limits)
-    if request.invariant and all("real_comp" in e.module for e in hunt.checker(request).invariants):
+    if request.invariant and all(map(is_always_checked, hunt.checker(request).invariants)):
         raise BadInput(
             f"--invariant {request.invariant} cannot judge a real program; name a guarantee "
             "about a controller or the scheduler (`wavetank invariants` lists them)"

@@ -31,7 +31,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.real.cluster import replaceable_components
 from wavetank.real.component import CannotJudge
 from wavetank.real.findings import Cause, Judge, RealFinding, trace_of
-from wavetank.real.invariants import real_checker
+from wavetank.real.invariants import is_always_checked, real_checker
 from wavetank.real.releases import Release
 from wavetank.real.trials import Trial, new_trial, new_trial_in, seeds_by_subject, trial_of
 from wavetank.traces.trace import Trace
@@ -73,7 +73,7 @@ class RealHunt:
         checker, asked = real_checker(request.layer), {each.name for each in request.asked}
         if request.invariant is None:
             return checker
-        kept = (e for e in checker.invariants if e.name in asked or "real_components" in e.module)
+        kept = (e for e in checker.invariants if e.name in asked or is_always_checked(e))
         return Checker.of(request.layer, kept)
 
     def trial_numbers(self) -> Iterator[int]:

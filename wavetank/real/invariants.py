@@ -8,6 +8,7 @@ from wavetank.extensions import invariants_for
 from wavetank.invariants.applicability import judges_real_components
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.invariants.kube.controllers import real_components
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Model
 from wavetank.runs.run import Run
@@ -24,6 +25,11 @@ def real_checker(model: Model[ControlPlane]) -> Checker[ControlPlane]:
     )
     checked = filter(judges_real_components, filter(None, forms))
     return Checker.of(model, sorted(checked, key=lambda each: bool(each.anomaly)))
+
+
+def is_always_checked(invariant: Invariant) -> bool:
+    """Return whether every hunt checks it: it is about crashes, or differences of releases."""
+    return invariant.module == real_components.__name__
 
 
 def known_bug_of(run: Run[ControlPlane]) -> str:
