@@ -47,8 +47,8 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
         "--patience",
         type=seconds,
         metavar="TIME",
-        help="Report a wrong final state only after the operator has been idle for this long; "
-        "choose more than its longest retry delay (default: 10s)",
+        help="If the operator runs on real time, judge a wrong final state after it has been idle "
+        "for this long. Below 2m, one that a later retry could mend is undecided (default: 10s)",
     )
     if is_hunt:
         add(
@@ -57,6 +57,13 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
             metavar="N",
             help="With a COMMAND or --real, stop after N runs "
             f"(default for a COMMAND: after {DEFAULT_PROCESS_BUDGET})",
+        )
+        add(
+            "--idle",
+            type=seconds,
+            metavar="TIME",
+            help="If the operator runs on simulated time, let this much pass at the end of one "
+            "fault-free run, to reach resyncs and expiring certificates (default: 400d)",
         )
         add(
             "--controllers",
@@ -73,7 +80,7 @@ def has_command(options: argparse.Namespace) -> bool:
         return True
     if options.operator == "":
         raise BadInput("--operator needs a Python file or module, or a command after --")
-    for name in ("patience", "runs", "controllers"):
+    for name in ("patience", "runs", "idle", "controllers"):
         if getattr(options, name, None) is not None:
             raise BadInput(f"--{name} needs --operator with a command after --")
     return False
@@ -82,7 +89,7 @@ def has_command(options: argparse.Namespace) -> bool:
 def hunt_process(options: argparse.Namespace) -> int:
     """Hunt for a bug in the command, print the result and save any counterexample."""
     import_runner()
-    from wavetank.operators.process.hunt import DEFAULT_PATIENCE_S, ProcessHunt
+    from wavetank.operators.process.hunt import DEFAULT_IDLE_S, DEFAULT_PATIENCE_S, ProcessHunt
     from wavetank.operators.script import read_script
     from wavetank.serve.cluster import load_cluster_config
     from wavetank.serve.controller_selection import with_controllers
@@ -104,19 +111,21 @@ def hunt_process(options: argparse.Namespace) -> int:
         invariants=selected_invariants(options.invariant),
         patience=options.patience or DEFAULT_PATIENCE_S,
         max_runs=options.runs,
+        idle=options.idle or DEFAULT_IDLE_S,
     )
     label = f"{hunt.runner.name}, seed {options.seed}"
     with logged_status(f"{label}: starting") as show:
         hunt.on_run = lambda phase: show(f"{label}: {phase}, {format_count(hunt.runs, 'run')}")
         result = hunt.go(budget, options.seed, options.findings or 1)
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
-    is_open = result.undecided or hunt.unrepeated or result.is_idle
+    is_open = result.undecided or hunt.unrepeated or hunt.premature or result.is_idle
     code = 1 if result.found else 130 if result.interrupted else 3 if is_open else 0
     if options.format == "json":
         data = result_to_json(result, kept)
         for entry, found in zip(data["counterexamples"], result.counterexamples, strict=True):
             count = hunt.repetitions[found.trace.invariant, found.plan]
             entry |= {"repeated": count.violated, "repetitions": count.runs}
+        data |= {"real_time": hunt.why_real_time, "premature": [*hunt.premature.values()]}
         print(json.dumps(data | {"seed": options.seed, "unrepeated": hunt.unrepeated}, indent=2))
     else:
         _print_details(hunt, result, kept, options.after_dashes)
@@ -146,16 +155,14 @@ def _print_details(
         for reason in found.outcome.ended[-1:]:
             for line in reason.splitlines():
                 print_line(f"  {line}")
-        print_line(
-            f"  repeated in {hunt.repetitions[found.trace.invariant, found.plan]} runs, with "
-            f"--patience {hunt.patience:g}s; later retries are not seen"
-        )
+        print_line(f"  repeated in {hunt.repetitions[found.trace.invariant, found.plan]} runs")
         if path is not None:
             replay = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {replay}")
             print_line(f"  retest after a fix: {replay} --operator -- {shlex.join(command)}")
     print_untested(result)
+    _print_clock(hunt)
     for each in dict.fromkeys(hunt.unrepeated):
         print_line(f"seen in one run, but in none of its repetitions: {each}")
     if result.undecided:
@@ -163,6 +170,21 @@ def _print_details(
             f"the final state of {format_count(result.undecided, 'run')} was not judged: the "
             "operator did not become idle in time; try a larger --patience or a less busy machine"
         )
+
+
+def _print_clock(hunt: ProcessHunt) -> None:
+    from wavetank.operators.lifecycle import format_duration
+
+    if not hunt.why_real_time:
+        idled = f", and one run was idle for {format_duration(hunt.idle)}" * hunt.has_idled
+        print_line(f"the operator ran on simulated time{idled}")
+        return
+    print_line(
+        f"the operator ran on real time, so timers over {hunt.patience:g} s were not reached: "
+        f"{hunt.why_real_time}"
+    )
+    for each in hunt.premature.values():
+        print_line(f"undecided, since a later retry could mend it (--patience 2m decides): {each}")
 
 
 def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:

@@ -7,7 +7,7 @@ from math import inf
 from wavetank.model.values import frozen
 from wavetank.support.errors import BadInput, truncate_name
 
-UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600}
+UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
 def parse_seconds(text: str) -> float | None:

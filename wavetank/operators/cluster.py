@@ -135,7 +135,7 @@ class OperatorCluster:
         is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
         request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
         shape, fault = request_shape(request.method, request.target), None
-        if is_resource_path and "selfsubject" not in path:
+        if is_resource_path and self._may_fail(request):
             sort = READS if request.method in ("GET", "HEAD") else WRITES
             fault = self.fate.of(sort, shape, tuple(inapplicable_faults(shape)))
         self._odd = fault
@@ -159,6 +159,9 @@ class OperatorCluster:
         if fault is not None and fault.what == "elsewhere":
             self._server = lagging_server(fault.seconds)
         return answer, fault
+
+    def _may_fail(self, request: IncomingRequest) -> bool:
+        return "selfsubject" not in request.target.partition("?")[0]
 
     def _altered(self, call: Call) -> Call:
         """Apply the current fault and the choice of API server to a request from the operator."""

@@ -14,6 +14,7 @@ from wavetank.model.cluster.start import binds_claims
 from wavetank.model.controllers.root_ca import PLACEHOLDER_CERTIFICATE, ROOT_CA_PUBLISHER
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
+from wavetank.operators.process.clock import GO_VARIABLES as GO_VARIABLES
 from wavetank.operators.process.group import KUBECONFIG_PLACEHOLDER, kubeconfig_in
 from wavetank.real.features import gates_to_enable
 from wavetank.real.releases import Release
@@ -80,9 +81,6 @@ PROGRAMS: Mapping[str, Program] = {
     "ttl-after-finished-controller": Program("ttl-after-finished", "ttl-after-finished"),
 }
 """The components that can be real, by their names in the model."""
-
-GO_VARIABLES = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "400MiB"}
-"""One thread makes the order of goroutines nearly repeatable. A run is too short to need a GC."""
 
 _COMMON_FLAGS = ("--secure-port=0", "--bind-address=127.0.0.1")  # it listens on no port
 _MANAGER_FLAGS = (

@@ -41,7 +41,14 @@ def create(name, **data):
 """
 
 
-def hunt_for(tmp_path, source, patience=0.3, **options):
+@pytest.fixture(autouse=True)
+def short_waits(monkeypatch):
+    """Idle time counts only while the operator sleeps, so these do not depend on the machine."""
+    monkeypatch.setattr("wavetank.operators.process.hunt.MIN_QUIET_S", 0.1)
+    monkeypatch.setattr("wavetank.operators.process.hunt.SHORT_PATIENCE_S", 0.5)
+
+
+def hunt_for(tmp_path, source, patience=0.15, **options):
     """A hunt on an operator that defines ``reconcile(queue)``."""
     path = tmp_path / "my_operator.py"
     path.write_text(f"{PRELUDE}{dedent(source)}\nqueues.reconcile = reconcile\nqueues.main()")
@@ -56,7 +63,7 @@ def after_creation(hunt, *faults):
 
 @pytest.mark.slow
 def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys):
-    options = ["--faults", "killed", "--patience", "0.3", "--runs", "4", "--save", str(tmp_path)]
+    options = ["--faults", "killed", "--patience", "0.15", "--runs", "4", "--save", str(tmp_path)]
     assert main(["hunt", "--operator", MANIFESTS, *BARE, *options, "--", *QUEUES]) == 1
     output = capsys.readouterr().out
     assert "the operator is killed before the response" in output
@@ -66,7 +73,7 @@ def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys)
     (trace,) = map(str, tmp_path.glob("*.json"))
     assert main(["replay", trace]) == 1
     assert "Service default/orders is missing" in capsys.readouterr().out
-    assert main(["replay", trace, "--patience", "0.3", "--operator", "--", *QUEUES, "--fixed"]) == 0
+    assert main(["replay", trace, "--patience", "0.15", "--operator", "--", *QUEUES, "--fixed"]) == 0
     assert "holds now, in 3 runs" in capsys.readouterr().out
 
 
@@ -104,7 +111,7 @@ def test_a_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
 
     def reconcile(queue):
         if exists("first") and not exists("second"):
-            time.sleep(1)
+            time.sleep(0.7)
         create("first")
         create("second")
     """
@@ -115,12 +122,30 @@ def test_a_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_retry_beyond_the_patience_is_undecided(tmp_path):
+    source = """
+    def reconcile(queue):
+        connection = queues.HTTPConnection(queues.SERVER)
+        body = '{"metadata": {"name": "first"}}'
+        connection.request("POST", MAPS, body, {"Content-Type": "application/json"})
+        if connection.getresponse().status == 503:
+            time.sleep(30)
+    """
+    hunt = hunt_for(tmp_path, source)
+    rejection = InjectedFault(WRITES, "POST */configmaps", 1, "unavailable")
+    assert after_creation(hunt, rejection).tank.broken == ()
+    (message,) = hunt.premature.values()
+    assert message.startswith("ConfigMap default/first is missing") and "unavailable" in message
+    assert "not a Go binary" in hunt.why_real_time
+
+
+@pytest.mark.slow
 def test_runs_wait_for_an_operator_that_polls(tmp_path):
     source = """
     while True:
         if request("GET", queues.QUEUES)["items"]:
             create("first")
-        time.sleep(0.6)
+        time.sleep(0.25)
     """
     hunt = hunt_for(tmp_path, source, patience=5)
     after_creation(hunt)
@@ -151,7 +176,7 @@ def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path):
     """
     hunt = hunt_for(tmp_path, source)
     after_creation(hunt)
-    hunt.limit = 2
+    hunt.limit = 1
     assert after_creation(hunt, KILL).tank.broken == ()
     assert (hunt.undecided, hunt.unrepeated) == (1, [])
 

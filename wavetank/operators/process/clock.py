@@ -25,6 +25,9 @@ from math import inf
 from pathlib import Path
 from typing import Protocol
 
+GO_VARIABLES = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "400MiB"}
+"""One thread makes the order of goroutines nearly repeatable. A run is too short to need a GC."""
+
 _PAGE = 4096
 _CLOCK_GETTIME = bytes.fromhex(
     "83ff01 7608"  # cmp edi, 1; jbe +8: Go reads CLOCK_REALTIME (0) and CLOCK_MONOTONIC (1)
@@ -52,6 +55,7 @@ _TRACEEXEC, _EXITKILL, _EXEC_STOP = 0x10, 0x100000, 0x400 | 5
 _RAX, _RIP, _CALL_REGISTERS = 10, 16, (10, 14, 13, 12, 7, 9, 8)  # in user_regs_struct
 _MMAP, _MPROTECT, _CLOSE, _TGKILL = 9, 10, 3, 234
 _NANOSLEEP, _PARKED = b"35", (b"202", b"219")  # futex, and its restart after a signal
+_CHILD_WAITS = (b"61", b"247")  # wait4 and waitid
 _EPOLL_WAITS = (b"232", b"281")  # epoll_wait and epoll_pwait, depending on Go's version
 _AT_SYSINFO_EHDR = 33
 
@@ -76,6 +80,8 @@ class Clock:
     """The clock of a program that runs in real time. ``why_not`` says why it does."""
 
     is_controlled = False
+    awaits_child = False
+    """Whether the program waited for a child process when it was last seen idle."""
 
     def __init__(self, program: Program, why_not: str = "") -> None:
         self._program, self.why_not = program, why_not
@@ -184,6 +190,7 @@ class ControlledClock(Clock):
         # Go's monitor thread naps in nanosleep. Without a poller, a nap is a pause in some work.
         others = {call[0] for call in calls.values()}.difference(_EPOLL_WAITS, _PARKED)
         is_blocked = bool(others - {_NANOSLEEP})  # a goroutine waits for a child or a pipe
+        self.awaits_child = not others.isdisjoint(_CHILD_WAITS)
         if is_blocked and not self._program.is_asleep:
             return None
         if (others and not polls and not is_blocked) or self._cpu_time() != cpu_time:
@@ -238,7 +245,7 @@ def start_on_clock(
     ``launch(command, **popen_options)`` starts the child and returns its process ID. After an
     :class:`UncontrollableError`, the caller must kill the child, if there is one.
     """
-    path = _go_binary(command[0], environment)
+    path = go_binary(command[0], environment)
     # A shell waits until it is traced, and then becomes the program. Unlike `preexec_fn`, this is
     # safe in a process with threads. A shell drops variables with names such as `log.level`.
     dropped = [f"{k}={v}" for k, v in environment.items() if not (k.isascii() and k.isidentifier())]
@@ -280,7 +287,7 @@ def start_on_clock(
     return ControlledClock(program, pid, counters, now)
 
 
-def _go_binary(name: str, environment: Mapping[str, str]) -> str:
+def go_binary(name: str, environment: Mapping[str, str]) -> str:
     """Return the path of a program, which must be a Go binary for this machine."""
     if (platform.system(), platform.machine()) != ("Linux", "x86_64"):
         raise UncontrollableError(

@@ -112,6 +112,10 @@ class ProcessGroup(Process):
         self._known: list[_Entry] = []
         self._scanned = 0.0
 
+    def prefer(self, variables: Mapping[str, str]) -> None:
+        """Set those of the environment ``variables`` that have no value yet."""
+        self._environment |= {**variables, **self._environment}
+
     def start(self, now: float | None = None) -> None:
         """Start the program as the leader of a new process group, unless it has been started.
 

@@ -2,26 +2,30 @@
 
 A run ends as soon as its state is the expected one, so only suspected violations wait long.
 Each is compared with a new fault-free run at full patience, and counts only if it happens again.
+In real time, long timers are not reached, so a violation that one of them could end is undecided.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
+from fnmatch import fnmatchcase
 from typing import Any
 
 from attrs import evolve, frozen
 
 from wavetank.hunts.budget import Budget
-from wavetank.invariants.served.final_state import Entries, describe_final_differences
+from wavetank.invariants.served.final_state import OPTIONAL, Entries, describe_final_differences
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.operators.cluster import OperatorCluster
-from wavetank.operators.hunt import OperatorCounterexample, OperatorHunt
+from wavetank.operators.hunt import Attempt, OperatorCounterexample, OperatorHunt
 from wavetank.operators.interface import OperatorRun
+from wavetank.operators.lifecycle import RESTART, waiting_for
 from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.process.runner import ProcessRunner
-from wavetank.operators.process.simulation import Waiting
+from wavetank.operators.process.simulated_time import SimulatedTimeSimulation
+from wavetank.operators.process.simulation import ProcessSimulation, Waiting
 from wavetank.operators.shrinking import symptoms_of
 from wavetank.operators.user_operations import Operations, User
 from wavetank.serve.fault_schedule import InjectedFault
@@ -33,8 +37,14 @@ MIN_QUIET_S = 0.25
 """Idle seconds after which a run goes on, unless the operator is known to pause for longer."""
 MIN_LIMIT_S = 30.0
 """The least time that one wait may take, which includes starting the operator."""
+CONCLUSIVE_PATIENCE_S = 120.0
+"""With this much patience, an operator on real time is taken to have no longer timer."""
+DEFAULT_IDLE_S = 400 * 86400.0
+"""The idle period of one fault-free run on simulated time. Many certificates last a year."""
 REPETITIONS = 3
 FINAL_STATE_INVARIANT = "operator_converges_to_fault_free_state"
+_ENDLESS = ("operator_eventually_stops_writing", "operator_requests_eventually_succeed")
+"""Invariants that are violated by what the operator does, not by what it has yet to do."""
 
 
 @frozen
@@ -51,6 +61,17 @@ class Repetitions:
 class _RevisableOracle(Oracle):
     """An oracle whose expectations can be read during a run, and made again."""
 
+    def fault_free(self, plan: OperatorPlan) -> OperatorRun:
+        """Return the fault-free run. What it creates on a schedule is not expected of others."""
+        is_new = plan.errands not in self._references
+        outcome = super().fault_free(plan)
+        if is_new and isinstance(outcome.tank, SimulatedTimeSimulation):
+            expected = self._references[plan.errands].expected
+            for pattern in outcome.tank.scheduled:
+                others = [each for each in expected if not fnmatchcase(each[0], pattern)]
+                expected[:] = [*others, [pattern, OPTIONAL]]
+        return outcome
+
     def expected(self, operations: Operations) -> Entries | None:
         reference = self._references.get(operations)
         return None if reference is None else reference.expected
@@ -64,16 +85,24 @@ def _meets(tank: OperatorCluster, expected: Entries) -> bool:
     return not any(describe_final_differences(expected, found))
 
 
+def _is_unfinished(outcome: OperatorRun, name: str) -> bool:
+    """Return whether a violation is a state at the end of a run that the operator could mend."""
+    at_end = (each.invariant.name for each in outcome.tank.session.run.findings)
+    return name in at_end and name not in _ENDLESS
+
+
 class ProcessHunt(OperatorHunt):
     """A search for bugs in the operator that ``command`` starts.
 
     - ``patience``: the real seconds for which the operator must be idle in a wrong state.
     - ``limit``: the longest wait for it to become idle (default: four times that, at least 30 s).
     - ``max_runs``: the number of runs after which the search stops.
+    - ``idle``: on simulated time, the seconds that pass at the end of one fault-free run.
     - ``on_run``: called before each run, with what the hunt is doing.
     - ``repetitions``: for each counterexample, by invariant and plan, how often it repeated.
     - ``other_violations``: the invariants that a repetition violated besides the expected one.
     - ``unrepeated``: the violations that were not reported because they did not repeat.
+    - ``premature``: those that were not reported because a longer timer could end them.
     """
 
     def __init__(
@@ -87,7 +116,9 @@ class ProcessHunt(OperatorHunt):
         patience: float = DEFAULT_PATIENCE_S,
         limit: float | None = None,
         max_runs: int | None = None,
+        idle: float = DEFAULT_IDLE_S,
     ) -> None:
+        self.idle, self.has_idled, self._is_on_schedule = idle, False, False
         self.patience, self.limit = patience, limit or max(MIN_LIMIT_S, 4 * patience)
         waiting = Waiting(MIN_QUIET_S, patience, self.limit, lambda tank: True)
         self._process = ProcessRunner(command, waiting)
@@ -100,10 +131,24 @@ class ProcessHunt(OperatorHunt):
         self.repetitions: dict[tuple[str, OperatorPlan], Repetitions] = {}
         self.other_violations: set[str] = set()
         self.unrepeated: list[str] = []
+        self.premature: dict[frozenset[str], str] = {}
         self._phase = "searching"
         self._widened: set[Operations] = set()
         self._confirmed: set[str] = set()
         self._patient: set[Operations] = set()
+
+    @property
+    def why_real_time(self) -> str:
+        """Why the operator's clock is not simulated, or "" if it is."""
+        return self._process.why_real_time
+
+    def _plans(self, seed: int) -> Iterator[Attempt]:
+        attempts = super()._plans(seed)
+        yield (first := next(attempts))
+        if not self.why_real_time:
+            self.has_idled = True
+            yield evolve(first[0], errands=(*first[0].errands, waiting_for(self.idle))), ()
+        yield from attempts
 
     @contextmanager
     def _in_phase(self, phase: str) -> Iterator[None]:
@@ -120,9 +165,15 @@ class ProcessHunt(OperatorHunt):
     ) -> OperatorRun:
         """Run the plan's user operations with the ``given`` faults (None: random ones)."""
         self.on_run(self._phase)
-        self._process.waiting = self._waiting(plan.errands, is_reference=config is not None)
+        self._process.waiting = evolve(
+            self._waiting(plan.errands, is_reference=config is not None),
+            is_thorough=self._phase == "confirming",
+            is_on_schedule=self._is_on_schedule,
+        )
         is_variant = config is not None and self._oracle.expected(plan.errands) is not None
         outcome = super().run(plan, given, config)
+        if isinstance(outcome.tank, SimulatedTimeSimulation) and not outcome.oddities:
+            self._is_on_schedule |= bool(outcome.tank.scheduled)
         self.undecided += is_variant and outcome.tank.is_cut_short  # it loosens the expectation
         return outcome
 
@@ -180,14 +231,42 @@ class ProcessHunt(OperatorHunt):
         symptoms = symptoms_of(outcome, name)
         if symptoms <= self._confirmed:
             return True
-        if self.repeat(plan, name, symptoms, stop_early=True) is not None:
+        if frozenset(symptoms) in self.premature:
+            return False
+        if (again := self.repeat(plan, name, symptoms, stop_early=True)) is not None:
+            if self._is_premature(plan, again, name):
+                causes = "".join(f", after {each.sentence()}" for each in plan.oddities[:1])
+                evidence = "; ".join(again.tank.evidence(name)[:1])
+                self.premature[frozenset(symptoms)] = f"{evidence}{causes}"
+                return False
             self._confirmed |= symptoms
             return True
         expected = self._oracle.expected(plan.errands) or []
         was_reference_early = name == FINAL_STATE_INVARIANT and _meets(outcome.tank, expected)
-        if not (was_reference_early or self._is_hasty(plan.errands)):
+        if isinstance(outcome.tank, SimulatedTimeSimulation):
+            was_hasty = outcome.tank.is_hurried and _is_unfinished(outcome, name)
+        else:
+            was_hasty = self._is_hasty(plan.errands)
+        if not (was_reference_early or was_hasty):
             self.unrepeated.append(f"{name}: {'; '.join(outcome.tank.evidence(name)[:1])}")
         return False
+
+    def _is_premature(self, plan: OperatorPlan, outcome: OperatorRun, name: str) -> bool:
+        """Return whether a timer that the run did not reach could end a violation.
+
+        A timer can only make the operator look again, as a restart does. So a difference that
+        outlasts a restart is real. Without faults, only an operator that has no watch is excused.
+        """
+        is_conclusive = not self.why_real_time or self.patience >= CONCLUSIVE_PATIENCE_S
+        if is_conclusive or not _is_unfinished(outcome, name):
+            return False
+        if not plan.oddities:
+            return isinstance(outcome.tank, ProcessSimulation) and outcome.tank.is_sleeping
+        with self._in_phase("restarting"):
+            again = self.judged(evolve(plan, errands=(*plan.errands, RESTART)), plan.oddities)
+        if name in again.tank.broken and symptoms_of(outcome, name) & symptoms_of(again, name):
+            return False
+        return len(again.oddities) == len(plan.oddities) and not again.tank.is_cut_short
 
     def repeat(
         self,

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from wavetank.operators.interface import OperatorRun
+from wavetank.operators.process.clock import UncontrollableError, go_binary
+from wavetank.operators.process.simulated_time import SimulatedTimeSimulation
 from wavetank.operators.process.simulation import ProcessSimulation, Waiting
 from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.fault_schedule import FaultSchedule
@@ -19,6 +22,7 @@ class ProcessRunner:
     """Runs ``command``. ``waiting`` applies to the next run.
 
     ``longest_pause`` is the longest idle time after which the operator wrote in a fault-free run.
+    ``why_real_time`` says why the operator's clock is not simulated, or is "" if it is.
     """
 
     def __init__(self, command: Sequence[str], waiting: Waiting) -> None:
@@ -26,6 +30,11 @@ class ProcessRunner:
         self.command, self.waiting = tuple(command), waiting
         self.longest_pause = 0.0
         self._has_run = False
+        self.why_real_time = ""
+        try:
+            go_binary(self.command[0], os.environ)
+        except UncontrollableError as error:
+            self.why_real_time = str(error)
 
     @property
     def name(self) -> str:
@@ -38,11 +47,16 @@ class ProcessRunner:
         self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator to the end. Raises ``BadInput``, with its log, if it does not work."""
+        simulation = ProcessSimulation if self.why_real_time else SimulatedTimeSimulation
         with watched_folder("wavetank-operator-") as home:
-            tank = ProcessSimulation(
-                config, errands, fate, self.waiting, self.name, self.command, home
-            )
-            tank.play()
+            tank = simulation(config, errands, fate, self.waiting, self.name, self.command, home)
+            try:
+                tank.play()
+            except UncontrollableError as error:
+                if self._has_run or fate.counts:
+                    raise BadInput(f"{self.name}: {error}") from None
+                self.why_real_time = str(error)
+                return self.run(config, errands, fate)
             if not self._has_run:
                 _require_work(tank)
         self._has_run = True

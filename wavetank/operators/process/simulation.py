@@ -23,6 +23,7 @@ from wavetank.model.api.custom import CustomResource
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.operators.cluster import OperatorCluster
+from wavetank.operators.lifecycle import RESTART, WAIT, format_duration
 from wavetank.operators.process.pod import OperatorPod
 from wavetank.operators.simulation import (
     CONTROLLER_DELAY_S,
@@ -39,6 +40,7 @@ from wavetank.serve.faults import OTHER_CLIENT, request_shape
 from wavetank.serve.handler import IncomingRequest, ServerResponse, WatchStream
 from wavetank.serve.negotiation import JSON
 from wavetank.serve.protobuf import ProtobufDecodeError, decode_protobuf
+from wavetank.support.errors import BadInput
 
 POLL_INTERVAL_S = 0.02
 IDLE_BEFORE_JUMP_S = 0.03
@@ -69,15 +71,19 @@ class Waiting:
     - ``quiet``: the idle time before each user operation, and at an expected end.
     - ``patience``: the idle time at an end that ``is_expected`` rejects.
     - ``limit``: the longest wait, idle or not. After it the run is cut short.
+    - ``is_thorough``, ``is_on_schedule``: on simulated time, whether more timers are punctual
+      because the run confirms a violation, or fewer because the operator never runs out of work.
     """
 
     quiet: float
     patience: float
     limit: float
     is_expected: Callable[[OperatorCluster], bool]
+    is_thorough: bool = False
+    is_on_schedule: bool = False
 
 
-class _CutShortError(Exception):
+class CutShortError(Exception):
     """The operator has not become idle within the limit, or has sent too many requests."""
 
 
@@ -97,6 +103,7 @@ class ProcessSimulation(OperatorSimulation):
     - ``exits``: one reason, with the end of the log, for each time it exited on its own.
     - ``has_connected``: whether it has ever requested a resource.
     - ``longest_pause``: the longest idle time after which it still wrote, or polled.
+    - ``is_sleeping``: whether it ended with no watch open, and had stopped polling.
     """
 
     def __init__(
@@ -112,7 +119,7 @@ class ProcessSimulation(OperatorSimulation):
         super().__init__(config, errands, fate)
         self.waiting = waiting
         self.exits: list[str] = []
-        self.has_connected = self._is_ready = self._is_hot_loop = False
+        self.has_connected = self._is_ready = self._is_hot_loop = self.is_sleeping = False
         self.longest_pause = self._pause = self._idle = self._idle_at_request = 0.0
         self._activity = self._late_exits = self._status_steps = 0
         self._revision = self.session.plane.store.revision
@@ -136,7 +143,7 @@ class ProcessSimulation(OperatorSimulation):
                     self._insist_on(operation)
                 self._rest_for(OPERATION_INTERVAL_S)
                 self._converge()
-            except _CutShortError:
+            except CutShortError:
                 self._cut_short()
             finally:
                 self.process.kill()
@@ -178,7 +185,9 @@ class ProcessSimulation(OperatorSimulation):
         self._rest_for(QUIET_PERIOD_S)
         while super().recent_writes and self.agenda.now < give_up:
             self._rest_for(QUIET_PERIOD_S)
-        self._rest_for(0, lambda: self.waiting.is_expected(self))
+        if not self._rest_for(0, lambda: self.waiting.is_expected(self)) and self.is_up:
+            is_watching = any(not talk.is_closed for talk, _, _ in self._watches.values())
+            self.is_sleeping = not is_watching and self._idle_at_request < self._idle / 2
 
     def _cut_short(self) -> None:
         """End the run without a final state. Only a hot loop that outlasts the faults counts."""
@@ -190,7 +199,7 @@ class ProcessSimulation(OperatorSimulation):
                 return
             try:
                 self._converge()
-            except _CutShortError:
+            except CutShortError:
                 self._cut_short()
         else:
             self._is_hot_loop = True
@@ -249,12 +258,12 @@ class ProcessSimulation(OperatorSimulation):
             pass
         self._note_changes()
         if self.is_over:
-            raise _CutShortError
+            raise CutShortError
 
     def _serve(self) -> None:
         """Handle the operator's traffic for a moment, and measure how long it is idle."""
         if (began := monotonic()) > self._deadline:
-            raise _CutShortError
+            raise CutShortError
         interval = min(max(POLL_INTERVAL_S, self._idle / 10), 5 * POLL_INTERVAL_S)
         has_traffic = self._listener.poll(interval)
         before, self._polled = self._polled, monotonic()
@@ -265,10 +274,16 @@ class ProcessSimulation(OperatorSimulation):
             # It may have sent a request, and gone to sleep, since the poll.
             has_traffic |= self._listener.poll(0)
             self._idle += min(waited, 2 * interval)
-        for name, (talk, _, _) in tuple(self._watches.items()):
-            if self._timeouts[name] <= self._polled:
-                self._end(name, talk)
+        self._time_out_watches()
         self._advance(max(self._polled - before, _ROUND_TRIP_S if has_traffic else 0))
+
+    def _operator_time(self) -> float:
+        return monotonic()
+
+    def _time_out_watches(self) -> None:
+        for name, (talk, _, _) in tuple(self._watches.items()):
+            if self._timeouts[name] <= self._operator_time():
+                self._end(name, talk)
 
     # -- What counts as activity ------------------------------------------------------------------
 
@@ -318,8 +333,8 @@ class ProcessSimulation(OperatorSimulation):
         if fault is not None and fault.what == "slow":
             self.agenda.after(fault.seconds + NETWORK_LATENCY_S, self._note_activity)
         if isinstance(answer, WatchStream):
-            # A watch times out in real time, because clients back off after a very short one.
-            self._timeouts[answer.watch] = monotonic() + (answer.seconds or inf)
+            # A watch times out on the operator's clock: clients back off after a very short one.
+            self._timeouts[answer.watch] = self._operator_time() + (answer.seconds or inf)
             answer = evolve(answer, seconds=0)
         return answer, fault
 
@@ -342,7 +357,27 @@ class ProcessSimulation(OperatorSimulation):
         self.is_up, self._is_ready = True, False
         self._repeated.clear()
         self._note_activity()
+        self._launch()
+
+    def _launch(self) -> None:
         self.pod.start()
+
+    def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
+        """Send a user's request, or restart the operator. Return whether to try again."""
+        if operation.method == WAIT:
+            self._wait(float(operation.body))
+        elif operation == RESTART:
+            self.kill(1)
+        else:
+            return super().perform(operation, is_retry=is_retry)
+        self.tell(f"a user {operation.words}")
+        return False
+
+    def _wait(self, seconds: float) -> None:
+        raise BadInput(
+            f"this run lets {format_duration(seconds)} pass, which needs simulated time; give a "
+            "compiled Go program as the command"
+        )
 
     def kill(self, seconds: float) -> None:
         """Kill the operator's processes now. It restarts after simulated ``seconds``."""
