@@ -13,6 +13,9 @@ from operator import itemgetter
 from typing import Any, TypeAlias
 
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.invariants.statements import (
+    Statement,
+)
 from wavetank.invariants.step_diff import StepDiff
 from wavetank.invariants.triggers import is_excused
 from wavetank.model.frozen_map import FrozenMap
@@ -45,9 +48,9 @@ reads exactly one, their names if it reads several, and the indexes of its obser
 
 
 def without_excused(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
-    """Return the evidence that no trigger excuses, as plain strings."""
+    """Return the evidence that no trigger excuses, as plain strings or statements."""
     return [
-        (inv, str(message))
+        (inv, message if isinstance(message, Statement) else str(message))
         for inv, message in said
         if inv.unless is None or not is_excused(message, ghosts[inv.unless.name])
     ]

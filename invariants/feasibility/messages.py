@@ -4,10 +4,35 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from itertools import islice
+from typing import NamedTuple
 
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    state,
+)
 from wavetank.model.api.quantity import format_amount
+
+
+class Capacity(NamedTuple):
+    """The details of a capacity constraint: a ``resource``, and the ``free`` amount by node."""
+
+    resource: str
+    free: Sequence[int]
+
+
+class TopologyRule(NamedTuple):
+    """The details of an ``affinity``, ``anti-affinity`` or ``topology spread`` constraint.
+
+    ``limit`` is the spread's maxSkew, or the matching pods that anti-affinity allows in a domain.
+    """
+
+    rule: str
+    owners: str
+    key: str
+    domains: int = 0
+    limit: int = 0
+    remark: str = ""
 
 
 def format_demand(group: PodGroup) -> str:
@@ -19,16 +44,18 @@ def format_demand(group: PodGroup) -> str:
     )
     each = " each" if group.count > 1 else ""
     requesting = f", requesting {requests}{each}," if requests else ""
-    return f"{format_count(group.count, 'pod')} of {group.name}{requesting} must be placed"
+    text = f"{format_count(group.count, 'pod')} of {group.name}{requesting} must be placed"
+    return state(text, objects=[group.name], details=group)
 
 
 def format_capacity(resource: str, free: Sequence[int]) -> str:
     """Format a capacity as ``free cpu: 12 in total on 3 nodes, at most 4 on one node``."""
     total, most = sum(free), max(free, default=0)
     in_all = format_amount(resource, total)
-    return (
+    return state(
         f"free {resource}: {in_all} in total on {format_count(len(free), 'node')}, at most "
-        f"{format_amount(resource, most)} on one node"
+        f"{format_amount(resource, most)} on one node",
+        details=Capacity(resource, free),
     )
 
 

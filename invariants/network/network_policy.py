@@ -12,6 +12,9 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.statements import (
+    describe_failed_request,
+)
 from wavetank.model.api.codec import decode
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector
@@ -72,7 +75,7 @@ def pod_to_service_calls_succeed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
 ) -> Iterator[str]:
     """A pod that calls a Service by name gets a response."""
-    yield from (seen.sentence() for seen in observed if seen.outcome.fate != ANSWERED)
+    yield from (describe_failed_request(seen) for seen in observed if seen.outcome.fate != ANSWERED)
 
 
 def _is_same(source: Pod | None, target: Pod) -> bool:

@@ -4,12 +4,23 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.oracle.filters import find_unfit_reason
+from wavetank.invariants.kube.oracle.filters import (
+    AFFINITY_NOT_MET,
+    ANTI_AFFINITY_CONFLICT,
+    MAX_SKEW_EXCEEDED,
+    find_unfit_reason,
+)
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+)
 from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.causes import Cause
 from wavetank.model.api.claims import class_name, class_of, waits_for_a_pod
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.devices import claim_references
@@ -17,11 +28,12 @@ from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.apiserver.requests import Create
+from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.start import binds_claims
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.references import in_volumes
 from wavetank.model.sorts import Uid
 
 MAX_NODE_POD_PAIRS = 50_000
@@ -32,6 +44,31 @@ REJECTION_PREFIX = "the API server rejects"
 """The start of the message that reports a rejected create request."""
 
 RejectionsByWorkload = FrozenMap[Uid, str]
+
+_ADMISSION_PLUGINS = {"quota": Reason.QUOTA, "PodSecurity": Reason.POD_SECURITY}
+"""A Status does not name the plugin that forbade a request, so clients go by its message."""
+
+_FILTERS = {
+    AFFINITY_NOT_MET: Reason.AFFINITY,
+    ANTI_AFFINITY_CONFLICT: Reason.AFFINITY,
+    MAX_SKEW_EXCEEDED: Reason.SPREAD,
+}
+
+
+class Rejection(NamedTuple):
+    """The details of a rejected request: the object's ``kind``, and the API server's Status."""
+
+    kind: str
+    message: str
+    causes: tuple[Cause, ...]
+
+
+def describe_rejection(text: str, kind: str, response: Response) -> str:
+    """Return the text with the facts of the API server's response."""
+    message = str(response.message)
+    plugins = (reason for word, reason in _ADMISSION_PLUGINS.items() if word in message)
+    details = Rejection(kind, message, tuple(response.causes))
+    return state(text, Reason.REJECTED, *(plugins if response.code == 403 else ()), details=details)
 
 
 @ghost("operations", start=lambda plane: RejectionsByWorkload(), sees=(Answered,))
@@ -44,7 +81,8 @@ def refusals(
         return known
     if answer.code not in (403, 422):
         return known.discard(uid)
-    return known.set(uid, f"{REJECTION_PREFIX} a {request.obj.kind}: {answer.message}")
+    text = f"{REJECTION_PREFIX} a {request.obj.kind}: {answer.message}"
+    return known.set(uid, describe_rejection(text, request.obj.kind, answer))
 
 
 def _owning_workload_uid(plane: ControlPlane, obj: KubeObject) -> Uid | None:
@@ -72,7 +110,7 @@ def explain_missing_pods(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[s
     running = (pod for pod in pods if pod.spec.node_name and not is_deleting(pod))
     unready = next((pod for pod in running if not is_ready(pod)), None)
     if unready is not None:
-        yield f"pod {key_of(unready)} {_explain_unready(unready)}"
+        yield _explain_unready(plane, unready)
 
 
 def container_statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
@@ -80,12 +118,25 @@ def container_statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
     return (*pod.status.init_container_statuses, *pod.status.container_statuses)
 
 
-def _explain_unready(pod: Pod) -> str:
+def _explain_unready(plane: ControlPlane, pod: Pod) -> str:
     for status in container_statuses_of(pod):
         waiting = status.state.waiting
         if waiting is not None and waiting.rest.get("message"):
-            return f"is waiting: {waiting.reason}: {waiting.rest['message']}"
-    return "has started but is not ready"
+            text = f"pod {key_of(pod)} is waiting: {waiting.reason}: {waiting.rest['message']}"
+            return state(text, _reason_for_waiting(plane, pod, waiting.reason))
+    return state(f"pod {key_of(pod)} has started but is not ready", Reason.NOT_READY)
+
+
+def _reason_for_waiting(plane: ControlPlane, pod: Pod, reason: str) -> Reason | None:
+    if reason not in ("ContainerCreating", "PodInitializing"):
+        return Reason.CONFIG_MISSING if reason == "CreateContainerConfigError" else None
+    lacks_files = any(
+        not each.optional
+        and each.name not in plane.config.granted
+        and plane.stored_object(each.kind, each.key) is None
+        for each in in_volumes(pod)
+    )
+    return Reason.NOT_ATTACHED if any(claims_of(pod)) and not lacks_files else Reason.CONFIG_MISSING
 
 
 def _explain_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
@@ -106,16 +157,18 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
     pod, number = waiting[0], format_count(len(waiting), "pod")
     for key in claims_of(pod) if binds_claims(plane.config) else ():
         claim = plane.object(PersistentVolumeClaim.kind, key)
+        name = f"{PersistentVolumeClaim.kind} {key}"
         if claim is not None and (why := _explain_unbound(plane, claim)):
-            yield f"PersistentVolumeClaim {key} cannot be bound: {why}"
+            yield state(f"{name} cannot be bound: {why}", Reason.CLAIM_UNBOUND, objects=[name])
             return
         if claim is None:
-            yield f"{number} cannot be scheduled: PersistentVolumeClaim {key} does not exist"
+            text = f"{number} cannot be scheduled: {name} does not exist"
+            yield state(text, Reason.UNSCHEDULABLE, Reason.CLAIM_MISSING, objects=[name])
             return
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
     all_pods = plane.objects(Pod.kind)
     if len(nodes) * len(all_pods) > MAX_NODE_POD_PAIRS:
-        yield f"{number} cannot be scheduled"
+        yield state(f"{number} cannot be scheduled", Reason.UNSCHEDULABLE)
         return
     placed = [
         (p, str(p.spec.node_name)) for p in all_pods if p.spec.node_name and not is_terminal(p)
@@ -133,4 +186,5 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
         f"{count} {why}" if why.startswith("node(s)") else f"{format_count(count, 'node')}: {why}"
         for why, count in nodes_by_reason.most_common()
     )
-    yield f"{number} cannot be scheduled ({reasons})"
+    filters = map(_FILTERS.get, nodes_by_reason)
+    yield state(f"{number} cannot be scheduled ({reasons})", Reason.UNSCHEDULABLE, *filters)

@@ -9,13 +9,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import Invariant, eventually, transition
-from wavetank.invariants.operations.diagnosis import container_statuses_of, explain_missing_pods
+from wavetank.invariants.operations.diagnosis import (
+    container_statuses_of,
+    describe_rejection,
+    explain_missing_pods,
+)
 from wavetank.invariants.operations.rollouts_and_drains import (
     describe_missing_pods,
     long_running_workloads,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.statements import (
+    describe_failed_request,
+)
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -62,7 +69,8 @@ def workload_pods_pass_admission(
     for seen in observed:
         request, answer = seen.request, seen.response
         if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
-            yield f"the API server rejects a pod from {seen.process}: {answer.message}"
+            text = f"the API server rejects a pod from {seen.process}: {answer.message}"
+            yield describe_rejection(text, Pod.kind, answer)
 
 
 @eventually(
@@ -103,7 +111,8 @@ def manifests_pass_admission(
     """The API server admits the objects that users apply."""
     for seen in observed:
         if seen.process == KUBECTL and seen.response.code == 403:
-            yield f"the user's request is rejected: {seen.response.message}"
+            text = f"the user's request is rejected: {seen.response.message}"
+            yield describe_rejection(text, "", seen.response)
 
 
 @transition(
@@ -251,7 +260,7 @@ def service_request_reaches_listening_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
     """A request to a Service or an Ingress reaches a listening pod."""
-    yield from (seen.sentence() for seen in observed if seen.outcome.fate != ANSWERED)
+    yield from (describe_failed_request(seen) for seen in observed if seen.outcome.fate != ANSWERED)
 
 
 def _resolves(plane: ControlPlane, name: str) -> bool:

@@ -14,6 +14,10 @@ from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.operations.diagnosis import container_statuses_of
 from wavetank.invariants.operations.object_intent import ROUNDS_PER_MINUTE
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+)
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
@@ -57,7 +61,8 @@ def _explain_unfinished(pod: Pod) -> Iterator[str]:
     ended = [each.name for each in statuses if each.state.terminated]
     for status in statuses if ended else ():
         if status.state.running:
-            yield f"container {status.name} keeps running after container {ended[0]} has exited"
+            text = f"container {status.name} keeps running after container {ended[0]} has exited"
+            yield state(text, Reason.STILL_RUNNING)
 
 
 @transition(

@@ -24,6 +24,10 @@ from wavetank.invariants.operations.diagnosis import (
     refusals,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+)
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -91,8 +95,9 @@ def service_keeps_ready_pod_during_operations(
                 _can_receive_traffic(pod) and matches(selector, pod.metadata.labels)
                 for pod in others
             ):
-                yield f"Service {key_of(service)} has no ready endpoints"
-                yield f"pod {seen.key} was its last ready pod"
+                name = f"Service {key_of(service)}"
+                yield state(f"{name} has no ready endpoints", about=name)
+                yield state(f"pod {seen.key} was its last ready pod", objects=[f"Pod {seen.key}"])
 
 
 def _is_per_pod_service(plane: ControlPlane, service: Service, pod: Pod) -> bool:
@@ -119,7 +124,8 @@ def planned_node_drain_completes(plane: ControlPlane) -> Iterator[str]:
         for budget in plane.objects(PodDisruptionBudget.kind):
             guarded = [pod for pod in remaining if _budget_selects(budget, pod)]
             if guarded:
-                yield f"PodDisruptionBudget {key_of(budget)} allows 0 disruptions"
+                name = f"{budget.kind} {key_of(budget)}"
+                yield state(f"{name} allows 0 disruptions", Reason.NO_DISRUPTIONS, about=name)
                 yield from _describe_budget_wait(plane, budget)
         names = ", ".join(key_of(pod) for pod in remaining[:3])
         more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
@@ -144,10 +150,10 @@ def _describe_budget_wait(plane: ControlPlane, budget: PodDisruptionBudget) -> I
     unready = [
         pod for pod in pods if pod.spec.node_name and not (is_terminal(pod) or is_ready(pod))
     ]
-    if unready:
-        yield f"the budget is waiting for {format_count(len(unready), 'pod')} to become ready"
-    elif waiting:
-        yield f"the budget is waiting for {format_count(len(waiting), 'pod')} to be scheduled"
+    if awaited := len(unready or waiting):
+        goal = "become ready" if unready else "be scheduled"
+        text = f"the budget is waiting for {format_count(awaited, 'pod')} to {goal}"
+        yield state(text, Reason.BUDGET_WAITS)
 
 
 def _budget_selects(budget: PodDisruptionBudget, pod: Pod) -> bool:
@@ -219,6 +225,7 @@ def describe_missing_pods(
     new = [pod for pod in pods if [c.image for c in pod.spec.containers] == images]
     ready = sum(map(_can_receive_traffic, new))
     if ready < wanted:
-        yield f"{owner.kind} {key_of(owner)} {LACKS_PODS_SUFFIX}"
+        name = f"{owner.kind} {key_of(owner)}"
+        yield state(f"{name} {LACKS_PODS_SUFFIX}", about=name)
         yield f"{ready} of {wanted:,} pods are up to date and ready"
         yield from (refused,) if refused else explain_missing_pods(plane, pods)

@@ -12,6 +12,10 @@ from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.network.requests import serving_pod_keys
 from wavetank.invariants.operations.rollouts_and_drains import workload_reaches_desired_ready_pods
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+)
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
@@ -36,7 +40,9 @@ def service_drops_no_requests_during_operations(
             continue
         if next(serving_pod_keys(after, service), None) is not None:
             yield f"Service {seen.service} drops requests"
-            yield seen.sentence()
+            pod = after.object(Pod.kind, seen.outcome.pod)
+            is_early = pod is not None and not is_deleting(pod)
+            yield state(seen.sentence(), Reason.NOT_LISTENING if is_early else None)
 
 
 @eventually(

@@ -15,11 +15,16 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.operations.diagnosis import (
     RejectionsByWorkload,
+    describe_rejection,
     explain_missing_pods,
     refusals,
 )
 from wavetank.invariants.operations.rollouts_and_drains import long_running_workloads
 from wavetank.invariants.selection import selector_matches
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+)
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod
@@ -47,7 +52,10 @@ def upgrade_changes_are_accepted_by_apiserver(
         answer = seen.response
         if seen.process == KUBECTL and not answer.ok and not isinstance(seen.request, Get | Delete):
             why = "; ".join(dict.fromkeys(f"{c.field}: {c.message}" for c in answer.causes))
-            yield f"{' '.join(target_of(seen.request))} is rejected: {why or answer.message}"
+            kind, key = target_of(seen.request)
+            yield describe_rejection(
+                f"{kind} {key} is rejected: {why or answer.message}", kind, answer
+            )
 
 
 @transition("operations", source="Kubernetes documentation: Service", sees=(ApiEvent,))
@@ -63,16 +71,18 @@ def upgrade_keeps_service_port_backed_by_ready_pod(
         if was and new.spec.selector and not now:
             wanted = new.spec.selector.items() - was[0].metadata.labels.items()
             labels = ", ".join(f"{key}={value}" for key, value in sorted(wanted))
-            yield f"Service {seen.key} has no ready endpoints: no running pod has {labels}"
+            text = f"Service {seen.key} has no ready endpoints: no running pod has {labels}"
+            yield state(text, Reason.NO_ENDPOINTS)
             continue
         ports = {(port.port, port.protocol): port for port in old.spec.ports}
         for port in new.spec.ports if now else ():
             earlier = ports.get((port.port, port.protocol))
             had = earlier is not None and any(_serves(pod, earlier) for pod in was)
             if had and not any(_serves(pod, port) for pod in now):
-                yield (
+                yield state(
                     f"Service {seen.key} has no backend for port {port.port}: no running pod has "
-                    f"the targetPort {port.target_port}"
+                    f"the targetPort {port.target_port}",
+                    Reason.NO_PORT,
                 )
 
 
@@ -228,7 +238,8 @@ def upgrade_rollouts_complete(plane: ControlPlane, refused: RejectionsByWorkload
         is_seen = owner.status.observed_generation >= owner.metadata.generation
         if is_seen and ready >= wanted and (_is_held(owner) or updated >= max(wanted, total)):
             continue
-        yield f"{owner.kind} {key_of(owner)} {STALLS_SUFFIX}"
+        name = f"{owner.kind} {key_of(owner)}"
+        yield state(f"{name} {STALLS_SUFFIX}", about=name)
         yield f"{updated} of {wanted:,} pods are updated, and {ready} pods are ready"
         pods = [
             pod

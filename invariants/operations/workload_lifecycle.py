@@ -11,6 +11,9 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    state,
+)
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.kinds import store_key
@@ -50,7 +53,10 @@ def apply_does_not_undo_hpa_scale_up(
             if scaler.metadata.namespace == seen.obj.metadata.namespace and (
                 (target.kind, target.name) == (seen.kind, seen.obj.metadata.name)
             ):
-                yield f"{seen.kind} {seen.key} loses {had - has:,} of {had:,} pods under full load"
+                yield _about(
+                    f"{seen.kind} {seen.key}",
+                    f"loses {had - has:,} of {had:,} pods under full load",
+                )
                 yield f"HorizontalPodAutoscaler {key_of(scaler)} had scaled it to {had:,} replicas"
 
 
@@ -67,7 +73,7 @@ def drain_evicts_only_controller_managed_pods(
         if seen.kind != Pod.kind or seen.by != KUBECTL or seen.before is None:
             continue
         if controller_of(seen.obj) is None and not is_terminal(seen.before):
-            yield f"Pod {seen.key} is not recreated"
+            yield _about(f"Pod {seen.key}", "is not recreated")
             yield "it has no controller"
 
 
@@ -90,22 +96,22 @@ def hung_job_is_eventually_terminated(plane: ControlPlane) -> Iterator[str]:
             continue
         owner = controller_of(job)
         if owner is None:
-            yield f"Job {key_of(job)} runs indefinitely if one of its containers hangs"
+            yield _about(f"Job {key_of(job)}", "runs indefinitely if one of its containers hangs")
         else:
             by_owner.setdefault(owner.uid, []).append(job)
     for cron_job in hanging:
         if not isinstance(cron_job, CronJob):
             continue
         if plane.clock - cron_job.metadata.creation_timestamp < CRON_JOB_OBSERVATION_SECONDS:
-            yield f"CronJob {key_of(cron_job)} has not been simulated for long enough"
+            yield _about(f"CronJob {key_of(cron_job)}", "has not been simulated for long enough")
             continue
         running = by_owner.get(cron_job.metadata.uid, ())
         policy = cron_job.spec.concurrency_policy
         if policy == "Allow" and len(running) > 2:
-            yield f"CronJob {key_of(cron_job)} keeps starting Jobs while none finishes"
+            yield _about(f"CronJob {key_of(cron_job)}", "keeps starting Jobs while none finishes")
             yield f"{format_count(len(running), 'Job')} are running concurrently"
         elif policy == "Forbid" and any(_is_old(plane, job) for job in running):
-            yield f"CronJob {key_of(cron_job)} never runs again if one of its Jobs hangs"
+            yield _about(f"CronJob {key_of(cron_job)}", "never runs again if one of its Jobs hangs")
             yield "concurrencyPolicy: Forbid skips new Jobs until the previous one finishes"
 
 
@@ -174,8 +180,12 @@ def workload_pods_are_not_replaced_endlessly(
         owner_object = after.stored_object(owner.kind, f"{space}/{owner.name}")
         top = (owner_object and controller_of(owner_object)) or owner
         fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is evicted"
-        yield f"{top.kind} {space}/{top.name} replaces its pods in an endless loop"
+        yield _about(f"{top.kind} {space}/{top.name}", "replaces its pods in an endless loop")
         yield (
             f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, like the pods that it "
             "replaced"
         )
+
+
+def _about(name: str, predicate: str) -> str:
+    return state(f"{name} {predicate}", about=name)

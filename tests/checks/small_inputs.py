@@ -83,14 +83,17 @@ def as_text(objects):
     return "\n---\n".join(map(json.dumps, objects))
 
 
+def suspected(manifests):
+    return [each for suspect in declared("CONFIRMED_CHECKS") for each in suspect(manifests)]
+
+
 def findings(*objects):
     """The findings of the static checks and of the rules' experiments, by id."""
     manifests = read_manifests_text([("input.yaml", as_text(objects))])
     config, _ = build_kube_config(manifests)
     found = list(run_static_checks(manifests, config))
-    for suspect in declared("CONFIRMED_CHECKS"):
-        tried = (reproduce_finding(each, config) for each in suspect(manifests))
-        found += (each for each in tried if each.shown is not None)
+    tried = (reproduce_finding(each, config) for each in suspected(manifests))
+    found += (each for each in tried if each.shown is not None)
     for simulate in declared("SIMULATED_CHECKS"):
         found += simulate(manifests, config)
     return {each.type.id: each for each in review_findings(found, manifests, config)}

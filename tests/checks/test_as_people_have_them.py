@@ -3,9 +3,9 @@
 import pytest
 
 from tests.checks.pairs import SERVICE, budget, doing, job, nodes, shop
+from tests.checks.small_inputs import suspected as all_suspected
 from tests.checks.test_shown import LIMIT, small
 from wavetank.checks.isolated_trials import plan_trials
-from wavetank.checks.misconfigurations import suspect_misconfigurations
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.runner import run_static_checks
@@ -86,7 +86,7 @@ def test_a_node_port_is_for_one_service() -> None:
 
 def test_a_behaviour_that_there_is_not_is_bad_input() -> None:
     with pytest.raises(BadInput, match=r"line 2.*'opens'; choose from: opens_after"):
-        list(suspect_misconfigurations(read(doing("opens=3"))))
+        list(all_suspected(read(doing("opens=3"))))
 
 
 def test_who_is_refused_is_told_in_the_words_of_the_api_server() -> None:

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from wavetank.checks.acceptance import Acceptance
-from wavetank.checks.finding_types import FINDING_TYPES, all_finding_types, finding_type
+from wavetank.checks.finding_types import all_finding_types, finding_type
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.operation_findings import WORDINGS
 
@@ -14,12 +14,12 @@ from wavetank.checks.operation_findings import WORDINGS
 def test_every_spelling_accepts_exactly_one_type(kind) -> None:
     assert re.fullmatch("[a-z]+(-[a-z]+)+", kind.id)
     findings = [ManifestFinding(each.name or each.id, (), "") for each in all_finding_types()]
-    for spelling in filter(None, (*kind, kind.name.replace(" ", "-"))):
+    for spelling in filter(None, (*kind[:3], kind.name.replace(" ", "-"))):
         assert [each.type for each in findings if Acceptance(spelling).covers(each, "")] == [kind]
 
 
 def test_operation_findings_are_in_the_table() -> None:
-    assert {finding_type(each.name) for each in WORDINGS.values()} <= set(FINDING_TYPES)
+    assert {finding_type(each.name) for each in WORDINGS.values()} <= set(all_finding_types())
 
 
 def test_generated_nodes_keep_the_id() -> None:

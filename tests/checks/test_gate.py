@@ -10,10 +10,10 @@ import pytest
 
 from tests.checks.pairs import SERVICE, THREE, budget, job, nodes, shop
 from wavetank.checks import runner
-from wavetank.checks.claims import check_claims
-from wavetank.checks.dependencies import check_dependencies
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.formats import format_junit, format_sarif
+from wavetank.checks.rules.claims import check_claims
+from wavetank.checks.rules.dependencies import check_dependencies
 from wavetank.cli import main
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.evolve import evolve

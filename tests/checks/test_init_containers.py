@@ -1,6 +1,6 @@
 """Init containers need what they name as well."""
 
-from wavetank.checks.dependencies import check_dependencies
+from wavetank.checks.rules.dependencies import check_dependencies
 from wavetank.manifests.read import read_manifests_text
 
 WEB = """

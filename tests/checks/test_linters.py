@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.checks.pairs import PAIRS, REFUSALS, Pair
+from tests.checks.small_inputs import suspected as all_suspected
 from tests.docs.linters import PAGE, page
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.linters import (
@@ -14,11 +15,10 @@ from wavetank.checks.linters import (
     POLICY_CHECKS,
     linter_checks_for,
 )
-from wavetank.checks.misconfigurations import suspect_misconfigurations
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.checks.rollout_traffic import check_rollout_traffic
 from wavetank.checks.routine_operations import simulate_operations
+from wavetank.checks.rules.rollout_traffic import check_rollout_traffic
 from wavetank.checks.runner import run_static_checks
 from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
@@ -34,7 +34,7 @@ def told(tmp_path: Path, pair: Pair, text: str) -> set[str]:
     if pair.is_suspected:
         return {
             cause.name
-            for cause in suspect_misconfigurations(manifests)
+            for cause in all_suspected(manifests)
             if reproduce_finding(cause, config).shown
         }
     if pair.is_asked:

@@ -8,7 +8,7 @@ import pytest
 
 from tests.checks.pairs import SERVICE, shop
 from wavetank.checks.findings import Severity
-from wavetank.checks.rollout_traffic import REQUESTS_FAIL, check_rollout_traffic
+from wavetank.checks.rules.rollout_traffic import REQUESTS_FAIL, check_rollout_traffic
 from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
 
@@ -43,7 +43,7 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     manifests = read_manifests([str(path)])
     (cause,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
     assert (cause.name, cause.weight, cause.about) == (
-        REQUESTS_FAIL,
+        REQUESTS_FAIL.name,
         Severity.WARNING,
         "Service default/web",
     )

@@ -3,15 +3,14 @@
 import pytest
 
 from tests.checks.pairs import PAIRS, SERVICE, budget, doing, job, nodes, scaler, shop
+from tests.checks.small_inputs import suspected as all_suspected
 from tests.checks.test_found import CLAIM, FOUND
 from wavetank.checks.linters import linter_verdicts
-from wavetank.checks.misconfigurations import suspect_misconfigurations
 from wavetank.checks.operation_findings import CHURN, merge_findings
 from wavetank.checks.partitions import partition_cluster
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.checks.rollout_traffic import check_rollout_traffic
 from wavetank.checks.routine_operations import simulate_operations
-from wavetank.checks.rules.webhooks import suspect_deadlocks
+from wavetank.checks.rules.rollout_traffic import check_rollout_traffic
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
 from wavetank.inventory.configuration import build_kube_config
@@ -25,7 +24,7 @@ def read(text: str):
 
 
 def suspected(manifests):
-    return (*suspect_misconfigurations(manifests), *suspect_deadlocks(manifests))
+    return all_suspected(manifests)
 
 
 def small(kind: str, name: str, more: str = "", version: str = "v1") -> str:
@@ -209,7 +208,7 @@ def test_churn_is_told_and_hides_nothing_of_the_others() -> None:
     causes = list(
         merge_findings((), simulate_operations(config, None, lambda progress: None).outcomes)
     )
-    assert [each.name for each in causes[:2]] == [CHURN, "a drain is an outage"]
+    assert [each.name for each in causes[:2]] == [CHURN.name, "a drain is an outage"]
     assert "fails (OutOfcpu) on node w1" in causes[0].story[1]
 
 

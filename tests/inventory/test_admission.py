@@ -5,8 +5,8 @@ import json
 import pytest
 
 from tests.whatif.dumps import ask, budget, cluster, decoded, disks, node, of, pods, stateful, thing
-from wavetank.checks.budgets import check_budgets
-from wavetank.checks.quotas import check_quotas
+from wavetank.checks.rules.budgets import check_budgets
+from wavetank.checks.rules.quotas import check_quotas
 from wavetank.cli import main
 from wavetank.inventory.admission import Admission
 from wavetank.manifests import Manifests

@@ -6,22 +6,24 @@ checked again. If that gives a new finding, the advice is replaced.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.claims import check_claims, single_node_claims
-from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.quotas import check_quotas
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity
 from wavetank.checks.rules.affinity_terms import UNSATISFIABLE
-from wavetank.checks.scheduling import HONOR_TAINTS, check_placement
+from wavetank.checks.rules.claims import check_claims, single_node_claims
+from wavetank.checks.rules.operations import ALLOW_ONE_DISRUPTION
+from wavetank.checks.rules.quotas import check_quotas
+from wavetank.checks.rules.scheduling import HONOR_TAINTS, check_placement
 from wavetank.checks.severities import lower_if_routine
-from wavetank.checks.shortages import explain_shortage
 from wavetank.invariants.feasibility.deadline import WorkLimit
 from wavetank.invariants.feasibility.problem import spreads_of
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.container_settings import is_database
 from wavetank.inventory.workloads import (
     Workload,
@@ -76,13 +78,11 @@ def review_findings(
             seen.add((kind, workload.title))
             if workload.replicas == 1:
                 finding = _advise_single_pod(finding, workload, manifests, config, trials)
-        elif kind == "rollout-stuck" and workload is not None and workload.replicas == 1:
-            finding = _admit_outage(finding)
         elif kind == "pdb-blocks-drain" and workload is not None and workload.replicas == 1:
             finding = _advise_budget(finding, workload, manifests)
         elif kind.endswith("-unschedulable") and workload is not None:
             finding = _advise_spread(finding, workload)
-        reviewed.append(explain_shortage(_complete_budget_advice(finding)))
+        reviewed.append(finding)
     return reviewed
 
 
@@ -129,16 +129,20 @@ def _advise_single_pod(
             f"{ACCEPT_OUTAGE}, or use the application's own replication: another pod would "
             "not share this one's data"
         )
-        return evolve(finding, suggestion=suggestion, weight=Severity.NOTE)
+        return evolve(
+            finding, suggestion=suggestion, weight=Severity.NOTE, remedies=(Remedy.ACCEPT,)
+        )
     if is_rollout and workload.kind == "Deployment":
         suggestion = (
             "use strategy RollingUpdate, if old and new pods can run side by side"
             if owner.spec.strategy.type == "Recreate"
             else "set maxSurge: 1 and maxUnavailable: 0, if old and new pods can run side by side"
         )
+        is_recreated = owner.spec.strategy.type == "Recreate"
+        remedies: tuple[Remedy, ...] = (Remedy.ROLLING_UPDATE if is_recreated else Remedy.SURGE,)
         spec = evolve(owner.spec, strategy=DeploymentStrategy())
     else:
-        suggestion, spec = finding.suggestion, owner.spec
+        suggestion, spec, remedies = finding.suggestion, owner.spec, ()
         if workload.kind == "Deployment" and owner.spec.strategy.type == "Recreate":
             suggestion = f"if several of its pods may run at once (it uses Recreate), {suggestion}"
         if hasattr(spec, "replicas"):
@@ -147,7 +151,8 @@ def _advise_single_pod(
         effect := _side_effect(manifests, config, workload, evolve(owner, spec=spec))
     ):
         suggestion = f"{ACCEPT_OUTAGE}, or {MAKE_ROOM}: {effect}"
-    return evolve(finding, suggestion=suggestion, weight=weight)
+        remedies = (Remedy.MAKE_ROOM,)
+    return evolve(finding, suggestion=suggestion, weight=weight, remedies=remedies)
 
 
 def _side_effect(manifests: Manifests, config: KubeConfig, workload: Workload, fixed: Any) -> str:
@@ -167,32 +172,18 @@ def _capacity_findings(manifests: Manifests, config: KubeConfig) -> Sequence[Man
     return [each for each in found if not each.undecided and each.type.id not in OUTAGES]
 
 
-def _admit_outage(finding: ManifestFinding) -> ManifestFinding:
-    """Say what ``maxUnavailable: 1`` costs a workload that has one pod."""
-    fix = "set maxUnavailable: 1"
-    suggestion = finding.suggestion.replace(fix, f"{fix} (a short outage, with one replica)")
-    return evolve(finding, suggestion=suggestion)
-
-
-def _complete_budget_advice(finding: ManifestFinding) -> ManifestFinding:
-    """Suggest a budget that does not block a drain while its pods are unready."""
-    fix = "add a PodDisruptionBudget with maxUnavailable: 1"
-    complete = f"{fix} and unhealthyPodEvictionPolicy: AlwaysAllow"
-    return evolve(finding, suggestion=finding.suggestion.replace(fix, complete))
-
-
 def _advise_budget(
     finding: ManifestFinding, workload: Workload, manifests: Manifests
 ) -> ManifestFinding:
     """Do not suggest more replicas of a workload that holds state."""
     if not _holds_state(manifests, workload):
         return finding
-    return evolve(finding, suggestion=finding.suggestion.partition(", or run more than")[0])
+    return evolve(finding, suggestion=ALLOW_ONE_DISRUPTION)
 
 
 def _advise_spread(finding: ManifestFinding, workload: Workload) -> ManifestFinding:
     """Name ``nodeTaintsPolicy`` if a drained or lost node still counts for a topology spread."""
     ignores_taints = any(each.node_taints_policy != "Honor" for each in spreads_of(workload.spec))
-    if ignores_taints and re.search("spread|skew", " ".join(finding.story), re.IGNORECASE):
+    if ignores_taints and Reason.SPREAD in finding.reasons:
         return evolve(finding, suggestion=HONOR_TAINTS)
     return finding

@@ -11,6 +11,9 @@ from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.invariants.network.network_policy import pod_to_service_calls_succeed
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.calls import Call, template_pod
 from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
@@ -70,21 +73,23 @@ def report_call(
     why: str,
     fix: str,
     is_certain: bool,
-    says: str | None,
+    says: Reason | None,
 ) -> ManifestFinding:
-    """Report a failed call. ``says`` is text of its outcome in a simulation, or None for none.
+    """Report a failed call. ``says`` is the reason that a simulation gives, or None for none.
 
     It is an error if the evidence is strong, and the address is not just in a mounted file.
     """
     verb = "waits for" if call.blocks else "calls"
     story = f"{call.caller.title} {verb} {call.address} ({call.where}), but {why}"
     return ManifestFinding(
-        kind.id,
+        kind,
         (story + "; its pods never start" * (call.blocks and is_certain),),
         fix,
         Severity.WRONG if is_certain and not call.in_file else Severity.WARNING,
         about=kind_and_key_of(call.caller.template_of),
         field_path=call.field_path,
+        subject=call.address.host,
+        mentions=(call.caller.kind_and_key,),
         experiment=None if says is None else _call_experiment(manifests, call, says),
     )
 
@@ -100,7 +105,7 @@ def merge_alike(found: Iterable[tuple[Any, ManifestFinding]]) -> Iterator[Manife
         yield evolve(first, story=(*first.story, *describe_similar(others)))
 
 
-def _call_experiment(manifests: Manifests, call: Call, says: str) -> Experiment:
+def _call_experiment(manifests: Manifests, call: Call, says: Reason) -> Experiment:
     """Return an experiment in which a pod of the caller makes the call."""
     service, pod = called_service(manifests, call), template_pod(call.caller)
     port = service and called_port(service, call)

@@ -10,6 +10,9 @@ from typing import Any
 
 from attrs import field, frozen
 
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.placeholders import next_image
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
@@ -38,7 +41,8 @@ class Experiment:
     """A claim that ``invariant`` is violated after ``steps``, in a converged cluster of
     ``objects``.
 
-    - ``says``: text that the evidence contains if the violation has the expected cause.
+    - ``says``: the reason that the evidence gives if the violation has the expected cause. A
+      string is a name or a Kubernetes reason, such as ``OOMKilled``, that it must contain.
     - ``settings``: overrides of ``KubeConfig`` fields.
     - ``without``: kind and key of a dependency that the pods are denied.
     - ``whole``: whether workloads keep all their replicas.
@@ -47,7 +51,7 @@ class Experiment:
     invariant: Callable[..., Any]
     objects: tuple[Any, ...]
     steps: tuple[ExperimentStep, ...] = ()
-    says: str = ""
+    says: Reason | str = ""
     settings: Mapping[str, Any] = field(factory=dict)
     without: str = ""
     whole: bool = False

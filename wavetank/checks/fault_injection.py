@@ -24,6 +24,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.run import Run
 from wavetank.support.deadlines import time_limit
 from wavetank.support.errors import BadInput
+from wavetank.variants.convergence import NotConverged
 from wavetank.variants.restrictions import Restrictions
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
@@ -50,7 +51,7 @@ def restrict_hunt(
         try:
             config, why = restrictions.apply(layer_named(MANIFESTS_WORLD), config), ""
         except BadInput as error:
-            why = str(error).partition("; `wavetank check`")[0]
+            why = error.reason if isinstance(error, NotConverged) else str(error)
     if not restrictions.start_converged and restrictions.user_operations is None:
         # With ``--faults`` alone, a seed must make the same runs as in release c07ea808, in which
         # healthy nodes can miss heartbeats.

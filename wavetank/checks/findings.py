@@ -10,6 +10,9 @@ from attrs import field, frozen
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType, finding_type
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.traces.trace import Trace
 
@@ -52,11 +55,25 @@ FAIL_LEVELS = {each.label: each for each in Severity if each.is_decided}
 """The values of ``--fail-on``."""
 
 
+class Remedy(Enum):
+    """What a suggestion advises, for the notes that summarize several findings."""
+
+    ACCEPT = "accept the outage of a workload that holds state"
+    MAKE_ROOM = "make room for a second pod"
+    SURGE = "set maxSurge"
+    ROLLING_UPDATE = "use strategy RollingUpdate"
+    PRE_STOP = "add a preStop sleep"
+
+
+def _name_of(kind: FindingType | str) -> str:
+    return kind if isinstance(kind, str) else kind.name or kind.id
+
+
 @frozen
 class ManifestFinding:
     """One finding.
 
-    - ``name``: the id or name of its type (see :attr:`type`).
+    - ``name``: its type, which is stored by its name or id (see :attr:`type`).
     - ``story``: the explanation, one line each.
     - ``suggestion``: how to fix it.
     - ``weight``: its severity.
@@ -68,9 +85,18 @@ class ManifestFinding:
     - ``field_path``: the field to change within ``about`` (``spec.ports[0].targetPort``), which
       gives the line number. For a field that is not set, its nearest parent is used.
     - ``place``: its location, if no field gives that, as for an object that an upgrade deletes.
+
+    Later stages read its structured evidence, and never the wording of its story:
+
+    - ``subject``: what tells it from other findings of its type about that object, such as a port
+      or a key. By default that is ``missing``.
+    - ``missing``: kind and key of the absent object, if that is the cause.
+    - ``mentions``: kind and key of the other objects involved, such as the workload of a Service.
+    - ``reasons``: the causes that a simulation observed.
+    - ``remedies``: what the suggestion advises.
     """
 
-    name: str
+    name: str = field(converter=_name_of)
     story: tuple[str, ...]
     suggestion: str
     weight: Severity = Severity.WRONG
@@ -82,6 +108,29 @@ class ManifestFinding:
     experiment: Experiment | None = field(default=None, eq=False, repr=False)
     field_path: str = ""
     place: SourceLocation | None = field(default=None, kw_only=True)
+    subject: str = field(default="", kw_only=True)
+    missing: str = field(default="", kw_only=True)
+    mentions: tuple[str, ...] = field(default=(), kw_only=True)
+    reasons: frozenset[Reason] = field(default=frozenset(), kw_only=True)
+    remedies: tuple[Remedy, ...] = field(default=(), kw_only=True)
+
+    def is_a(self, *kinds: FindingType) -> bool:
+        """Return whether it is of one of these types."""
+        own = self.type.id
+        return any(own == each.id for each in kinds)
+
+    @property
+    def identity(self) -> tuple[str, str, str]:
+        """Its type's id, its object and its subject, which no unrelated change affects."""
+        about = self.about or next(iter(self.mentions), "")
+        return self.type.id, about, self.subject or self.missing
+
+    @property
+    def identities(self) -> frozenset[tuple[str, str, str]]:
+        """The identity for each object that it stands for."""
+        kind, about, subject = self.identity
+        names = (about, *(() if self.about else self.mentions), *self.others)
+        return frozenset((kind, _with_namespace(name), subject) for name in names)
 
     @property
     def type(self) -> FindingType:
@@ -99,6 +148,15 @@ class ManifestFinding:
     def undecided(self) -> bool:
         """Whether the check could not reach a verdict."""
         return self.weight is Severity.UNDECIDED
+
+
+def _with_namespace(title: str) -> str:
+    """Return ``Deployment default/web`` for that, and for the title ``Deployment web``."""
+    kind, _, key = title.partition(" ")
+    return f"{kind} default/{key}" if kind in _WORKLOAD_KINDS and "/" not in key else title
+
+
+_WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod")
 
 
 class SimilarObjects(str):

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding
 
 KUBE_LINTER, KUBE_SCORE, POLARIS = "kube-linter", "kube-score", "polaris"
@@ -152,7 +153,7 @@ def linter_checks_for(cause: str) -> tuple[str, ...]:
     """Return the linter checks for a headline, such as ``kube-score/deployment-replicas``, if
     any.
     """
-    name = cause.partition(", on the nodes that were made up")[0]
+    name = cause.removesuffix(GENERATED_NODES_SUFFIX)
     return tuple(
         f"{tool}/{check}"
         for tool, names in CHECKS_BY_FINDING.get(name, {}).items()

@@ -8,6 +8,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.finding_types import invariant_of_finding
 from wavetank.checks.findings import ManifestFinding
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
@@ -86,7 +87,7 @@ class ObjectIndex:
         return self._named.get(name)
 
     def mentioned(self, lines: Iterable[str]) -> Any:
-        """Return the first object that the lines name, or None."""
+        """Return the first object that the messages of an arbitrary invariant name, or None."""
         names = (name for line in lines for name in _MENTION.findall(line))
         return next((self._named[name] for name in names if name in self._named), None)
 
@@ -94,7 +95,10 @@ class ObjectIndex:
         """Return the object that the finding is about, or else the first that it names."""
         if finding.about in self._resources:
             return self.named(finding.about)
-        return self.named(finding.about) or self.mentioned(finding.story)
+        found = next(filter(None, map(self.named, (finding.about, *finding.mentions))), None)
+        return found or (
+            self.mentioned(finding.story) if invariant_of_finding(finding.name) else None
+        )
 
     def subject_name(self, finding: ManifestFinding) -> str:
         """Return the kind and key of that object, or "" if there is none."""
@@ -115,8 +119,8 @@ class ObjectIndex:
         subject = self.subject(finding)
         if finding.field_path or finding.type.id not in WORKLOAD_FIELDS:
             return subject
-        behind, text = self.workloads_behind(subject), " ".join(finding.story)
-        named = (obj for obj in behind if kind_and_key_of(obj) in text)
+        behind = self.workloads_behind(subject)
+        named = (obj for obj in behind if kind_and_key_of(obj) in finding.mentions)
         return next(named, behind[0] if behind else subject)
 
     def place_of(self, obj: Any, fields: Iterable[str] = ()) -> SourceLocation | None:

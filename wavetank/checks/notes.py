@@ -14,8 +14,7 @@ from typing import Any, NamedTuple
 
 from attrs import frozen
 
-from wavetank.checks.advice import ACCEPT_OUTAGE, MAKE_ROOM
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
 from wavetank.checks.locations import STDIN_NAME, ObjectIndex, format_location, object_index
 from wavetank.checks.severities import ROUTINE_NOTES, has_one_pod
 from wavetank.inventory.workloads import kind_and_key_of
@@ -146,8 +145,7 @@ def _workloads_of(finding: ManifestFinding, index: ObjectIndex) -> Iterator[Any]
     """Yield the workloads that a finding covers, also through a Service or a budget."""
     for obj in filter(None, (index.subject(finding), *map(index.named, finding.others))):
         behind = [w for w in index.workloads_behind(obj) if w.kind not in ("Job", "CronJob")]
-        story = f"{finding.story[0]} ".replace(":", " ").replace(" default/", " ")
-        named = [w for w in behind if f"{kind_and_key_of(w)} ".replace(" default/", " ") in story]
+        named = [w for w in behind if kind_and_key_of(w) in finding.mentions]
         yield from named or behind or (obj,)
 
 
@@ -175,7 +173,7 @@ def _word_routine(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
     if unprobed := [each for each in findings if "readinessProbe" in each.blames]:
         if len(unprobed) < len(findings):
             fix = "add a preStop sleep, and a readinessProbe where missing"
-        elif any("preStop" in each.suggestion for each in unprobed):
+        elif any(Remedy.PRE_STOP in each.remedies for each in unprobed):
             fix = "add a readinessProbe and a preStop sleep"
         else:
             fix = "add a readinessProbe"
@@ -196,19 +194,19 @@ def _word_one_pod(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
     names: dict[str, list[str]] = {}
     advice = []
     for name, findings in sorted(by_name.items()):
-        own = " ".join(each.suggestion for each in findings)
-        holds_state = ACCEPT_OUTAGE in own and MAKE_ROOM not in own
+        own = {remedy for each in findings for remedy in each.remedies}
+        holds_state = Remedy.ACCEPT in own
         names.setdefault("stateful" if holds_state else "stateless", []).append(name)
         advice += [own] * (not holds_state)
     if not advice:
         return _Wording(problem, "accept the outage, or use the application's replication", names)
     if len(names) > 1:
         return _Wording(problem, "replicate the stateless, accept the rest", names)
-    if any(MAKE_ROOM in each for each in advice):
+    if any(Remedy.MAKE_ROOM in each for each in advice):
         return _Wording(problem, "accept the outage, or make room for a second pod", names)
-    if all("maxSurge" in each for each in advice):
+    if all(Remedy.SURGE in each for each in advice):
         return _Wording(problem, "set maxSurge: 1, if two pods can run at once", names)
-    strategy = " with RollingUpdate" * any("RollingUpdate" in each for each in advice)
+    strategy = " with RollingUpdate" * any(Remedy.ROLLING_UPDATE in each for each in advice)
     return _Wording(problem, f"run 2 replicas{strategy}, if stateless", names)
 
 

@@ -11,127 +11,160 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.claims import ADD_CLASS_OR_VOLUME, NO_VOLUME, SHARED_VOLUME
-from wavetank.checks.cluster_health import CONTAINERS_FAILING
-from wavetank.checks.dependencies import MISSING_KEY
-from wavetank.checks.finding_types import finding_name_for
+from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rejected_pods import WITHIN_LIMITS, explain_rejection
 from wavetank.checks.routine_operations import OperationFailure
-from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
+from wavetank.checks.rules.budgets import OVERLAP
+from wavetank.checks.rules.claims import (
+    ADD_CLASS_OR_VOLUME,
+    NO_VOLUME,
+    SHARED_VOLUME,
+    VOLUME_BLOCKS_ROLLOUT,
+)
+from wavetank.checks.rules.cluster_health import CONTAINERS_FAILING
+from wavetank.checks.rules.dependencies import MISSING_KEY
+from wavetank.checks.rules.operations import (
+    ADD_BUDGET,
+    ALLOW_ONE_DISRUPTION,
+    CHURN,
+    DRAIN_BLOCKED,
+    DRAIN_LOSES_PODS,
+    DRAIN_OUTAGE,
+    DRAIN_STUCK,
+    DRAIN_UNSCHEDULABLE,
+    JOB_HANGS,
+    NEVER_READY,
+    NODE_OUTAGE,
+    NODE_UNSCHEDULABLE,
+    PEAK_UNSCHEDULABLE,
+    PODS_REJECTED,
+    QUOTA_REJECTS,
+    REPLICAS_CONFLICT,
+    ROLLOUT_OUTAGE,
+    ROLLOUT_STUCK,
+    SCALE_DOWN_OUTAGE,
+    TWO_DRAINS_OUTAGE,
+    UNPLACEABLE,
+    UNREADY_BLOCKS_DRAIN,
+    USE_INTEGER_BUDGET,
+    ZONE_OUTAGE,
+    ZONE_UNSCHEDULABLE,
+    allow_unavailable,
+)
+from wavetank.invariants.statements import (
+    Reason,
+    facts_of,
+    reasons_in,
+)
 from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 
-UNPLACEABLE = "not everything can be placed"
-QUOTA_REJECTS = "a quota refuses pods"
-PODS_REJECTED = "pods are refused"
-
 
 @frozen
 class _Wording:
-    """The wording of a failure: the finding's ``name``, its ``suggestion`` and its ``weight``."""
+    """The wording of a failure: the finding's ``type``, its ``suggestion`` and its ``weight``."""
 
-    name: str
+    type: FindingType
     suggestion: str
     weight: Severity = Severity.WRONG
     about_nodes: bool = False
 
+    @property
+    def name(self) -> str:
+        """The name of findings of its type."""
+        return self.type.name
 
-DRAIN_BLOCKED = "a budget blocks every drain"
-NEVER_READY = "pods never become ready"
-CHURN = "pods are replaced without end"
-ROLLOUT_OUTAGE = "a rollout takes all pods at once"
 
 WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     (OperationKind.DRAIN, "service_keeps_ready_pod_during_operations"): _Wording(
-        "a drain is an outage",
-        "run at least 2 replicas, and add a PodDisruptionBudget with maxUnavailable: 1",
+        DRAIN_OUTAGE,
+        f"run at least 2 replicas, and {ADD_BUDGET}",
         Severity.WARNING,
     ),
     (OperationKind.ROLLOUT, "service_keeps_ready_pod_during_operations"): _Wording(
         ROLLOUT_OUTAGE, "set maxUnavailable below the number of replicas"
     ),
     (OperationKind.DRAIN, "planned_node_drain_completes"): _Wording(
-        DRAIN_BLOCKED, "allow one disruption: set maxUnavailable: 1"
+        DRAIN_BLOCKED, ALLOW_ONE_DISRUPTION
     ),
     (OperationKind.REST, "workload_reaches_desired_ready_pods"): _Wording(
         NEVER_READY, "replay the trace to see what the pods are waiting for", about_nodes=True
     ),
     (OperationKind.ROLLOUT, "workload_reaches_desired_ready_pods"): _Wording(
-        "a rollout never completes",
-        "set maxUnavailable: 1, or add node capacity and quota for one more pod",
+        ROLLOUT_STUCK,
+        "add node capacity and quota for one more pod",
         about_nodes=True,
     ),
     (OperationKind.DRAIN, "workload_reaches_desired_ready_pods"): _Wording(
-        "a drain leaves pods without a place",
+        DRAIN_UNSCHEDULABLE,
         "add a node, or relax the pods' requests, host ports, affinity or topology spread",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.DRAIN, "drain_evicts_only_controller_managed_pods"): _Wording(
-        "a drain loses pods for good",
+        DRAIN_LOSES_PODS,
         "manage the pods with a Deployment: kubectl drain deletes bare pods only with --force",
         Severity.WARNING,
     ),
     (OperationKind.DRAINS, "service_keeps_ready_pod_during_operations"): _Wording(
-        "a drain of two nodes at once is an outage",
-        "add a PodDisruptionBudget with maxUnavailable: 1; upgrades often drain several nodes at "
-        "once",
+        TWO_DRAINS_OUTAGE,
+        f"{ADD_BUDGET}; upgrades often drain several nodes at once",
         Severity.WARNING,
     ),
     (OperationKind.ZONE, "service_keeps_ready_pod_during_operations"): _Wording(
-        "the loss of a zone is an outage",
+        ZONE_OUTAGE,
         "run at least 2 replicas, with topologySpreadConstraints over topology.kubernetes.io/zone",
         Severity.WARNING,
     ),
     (OperationKind.ZONE, "workload_reaches_desired_ready_pods"): _Wording(
-        "the loss of a zone leaves pods without a place",
+        ZONE_UNSCHEDULABLE,
         "add spare capacity in the other zones, or relax the pods' affinity and topology "
         "constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.NODE, "service_keeps_ready_pod_during_operations"): _Wording(
-        "the loss of a node is an outage",
+        NODE_OUTAGE,
         "spread the pods with podAntiAffinity or topologySpreadConstraints over "
         "kubernetes.io/hostname",
         Severity.WARNING,
     ),
     (OperationKind.SCALE, "service_keeps_ready_pod_during_operations"): _Wording(
-        "a scale-down is an outage",
+        SCALE_DOWN_OUTAGE,
         "make the Service select all pods of its workload, or delete it together with its pod",
         Severity.WARNING,
     ),
     (OperationKind.PEAK, "workload_reaches_desired_ready_pods"): _Wording(
-        "an autoscaler asks for more than there is room for",
+        PEAK_UNSCHEDULABLE,
         "add nodes (unless the cluster autoscales), raise the quota, or lower maxReplicas",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.NODE, "workload_reaches_desired_ready_pods"): _Wording(
-        "the loss of a node leaves pods without a place",
+        NODE_UNSCHEDULABLE,
         "add spare capacity on the other nodes, or relax the pods' affinity and topology "
         "constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
     (OperationKind.APPLY, "apply_does_not_undo_hpa_scale_up"): _Wording(
-        "an autoscaler fights the manifest",
+        REPLICAS_CONFLICT,
         "remove spec.replicas from the manifest",
         Severity.WARNING,
     ),
     (OperationKind.FAILING, "planned_node_drain_completes"): _Wording(
-        "a drain waits for pods that fail",
+        UNREADY_BLOCKS_DRAIN,
         "set unhealthyPodEvictionPolicy: AlwaysAllow on the PodDisruptionBudget, so that unready "
         "pods can be evicted",
         Severity.WARNING,
     ),
     (OperationKind.RUN, "hung_job_is_eventually_terminated"): _Wording(
-        "nothing ends a run that hangs",
+        JOB_HANGS,
         "set the Job's activeDeadlineSeconds above its longest expected run time",
         Severity.WARNING,
     ),
@@ -139,7 +172,7 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
 """The wording by operation type and violated invariant."""
 
 BUDGET_WAITS_FOR_PODS = _Wording(
-    "a drain never ends",
+    DRAIN_STUCK,
     "replay the trace to see which pods are unavailable; add a node if they are unschedulable",
     Severity.WARNING,
     about_nodes=True,
@@ -147,10 +180,7 @@ BUDGET_WAITS_FOR_PODS = _Wording(
 """For a budget that would allow an eviction if all pods were ready. Static checks find the rest."""
 
 
-BUDGET_WITHOUT_SCALE = _Wording(
-    DRAIN_BLOCKED,
-    "set minAvailable to an integer below the pod count; other forms need an owner with replicas",
-)
+BUDGET_WITHOUT_SCALE = _Wording(DRAIN_BLOCKED, USE_INTEGER_BUDGET)
 
 
 def merge_findings(
@@ -158,14 +188,11 @@ def merge_findings(
 ) -> Iterator[ManifestFinding]:
     """Yield the static findings with their reproductions, then what only a simulation found."""
     left = {(_wording_of(outcome).name, outcome.about): outcome for outcome in outcomes}
-    stuck = {each.about: each for each in outcomes if _wording_of(each).name == NEVER_READY}
+    stuck = {each.about: each for each in outcomes if _wording_of(each).type == NEVER_READY}
     for cause in causes:
         outcome = left.pop((cause.name, cause.about), None)
-        if cause.name.startswith(UNPLACEABLE):
-            text = " ".join(cause.story).replace(",", " ") + " "
-            mentioned = (
-                each for name, each in stuck.items() if f"{name.replace(' default/', ' ')} " in text
-            )
+        if cause.is_a(UNPLACEABLE):
+            mentioned = (each for name, each in stuck.items() if name in cause.mentions)
             # In a run, another pod may take the capacity that was counted for a DaemonSet.
             daemons = (each for name, each in stuck.items() if name.startswith(DaemonSet.kind))
             outcome = next(mentioned, next(daemons, None))
@@ -183,37 +210,35 @@ def merge_findings(
 def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
     """Return whether the failure is only a consequence of a finding that is already reported."""
     kind, is_same = outcome.plan.kind, cause.about == outcome.about
-    if is_same and cause.name == PODS_REJECTED and cause.weight is Severity.WRONG:
+    if is_same and cause.is_a(PODS_REJECTED) and cause.weight is Severity.WRONG:
         return True
     if outcome.invariant == "planned_node_drain_completes":
-        is_twice = cause.name == "two budgets select one pod"
-        return is_twice or (is_same and cause.name == DRAIN_BLOCKED)
+        is_twice = cause.is_a(OVERLAP)
+        return is_twice or (is_same and cause.is_a(DRAIN_BLOCKED))
     if outcome.invariant == "service_keeps_ready_pod_during_operations":
         return (
             is_same
             and kind in (OperationKind.ZONE, OperationKind.DRAINS)
-            and cause.name == "a drain is an outage"
+            and cause.is_a(DRAIN_OUTAGE)
         )
     if outcome.invariant != "workload_reaches_desired_ready_pods":
         return False
     if kind is OperationKind.REST and (
-        cause.name == CONTAINERS_FAILING or (is_same and cause.name == MISSING_KEY)
+        cause.is_a(CONTAINERS_FAILING) or (is_same and cause.is_a(MISSING_KEY))
     ):
         return True
-    if kind is OperationKind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
+    if kind is OperationKind.ROLLOUT and is_same and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
         return True
-    text, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
-    if REJECTION_PREFIX in text:
-        is_its_quota = "quota" in text and cause.about.startswith(f"ResourceQuota {space}/")
-        return cause.name == QUOTA_REJECTS and (is_same or is_its_quota)
-    if cause.name == NO_VOLUME:
-        return f"{cause.about} cannot be bound" in text
-    if cause.name == SHARED_VOLUME:
+    reasons, space = reasons_in(outcome.evidence), outcome.about.split()[1].partition("/")[0]
+    if Reason.REJECTED in reasons:
+        is_its_quota = Reason.QUOTA in reasons and cause.about.startswith(f"ResourceQuota {space}/")
+        return cause.is_a(QUOTA_REJECTS) and (is_same or is_its_quota)
+    if cause.is_a(NO_VOLUME):
+        return any(cause.about in facts_of(each).objects for each in outcome.evidence)
+    if cause.is_a(SHARED_VOLUME):
         return is_same
     return (
-        kind is OperationKind.REST
-        and cause.name.startswith(UNPLACEABLE)
-        and "cannot be scheduled" in text
+        kind is OperationKind.REST and cause.is_a(UNPLACEABLE) and Reason.UNSCHEDULABLE in reasons
     )
 
 
@@ -230,13 +255,13 @@ def _wording_of(outcome: OperationFailure) -> _Wording:
     words = WORDINGS.get(
         (outcome.plan.kind, outcome.invariant), _generic_wording(outcome.invariant)
     )
-    return _adapt_to_strategy(outcome.owner, words) if words.name == ROLLOUT_OUTAGE else words
+    return _adapt_to_strategy(outcome.owner, words) if words.type == ROLLOUT_OUTAGE else words
 
 
 def _generic_wording(invariant: str) -> _Wording:
     """Return the wording for an invariant that is not in the table, such as a user's own."""
     return _Wording(
-        finding_name_for(invariant),
+        finding_type(finding_name_for(invariant)),
         "replay the trace to see how the invariant is violated",
     )
 
@@ -266,21 +291,24 @@ def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
 
 def _adapt_to_evidence(outcome: OperationFailure, words: _Wording) -> _Wording:
     """Adapt the wording to what the pods wait for, which often does not depend on the nodes."""
-    text = "\n".join(outcome.evidence)
-    if words.name == DRAIN_BLOCKED:
-        return BUDGET_WAITS_FOR_PODS if "is waiting for" in text else BUDGET_WITHOUT_SCALE
+    reasons = reasons_in(outcome.evidence)
+    if words.type == DRAIN_BLOCKED:
+        return BUDGET_WAITS_FOR_PODS if Reason.BUDGET_WAITS in reasons else BUDGET_WITHOUT_SCALE
     is_at_rest = outcome.plan.kind is OperationKind.REST
-    if REJECTION_PREFIX in text and "quota" in text:
-        more = ", or set maxUnavailable: 1" if outcome.plan.kind is OperationKind.ROLLOUT else ""
-        if "count/replicasets" in text:
+    allow = allow_unavailable(outcome.owner and getattr(outcome.owner.spec, "replicas", 0))
+    if Reason.QUOTA in reasons:
+        more = f", or {allow}" if outcome.plan.kind is OperationKind.ROLLOUT else ""
+        if any(getattr(facts_of(e).details, "kind", "") == "ReplicaSet" for e in outcome.evidence):
             more = ": a Deployment needs revisionHistoryLimit + 2 ReplicaSets"
         return _Wording(
-            QUOTA_REJECTS if is_at_rest else words.name, f"raise the quota{more}", words.weight
+            QUOTA_REJECTS if is_at_rest else words.type, f"raise the quota{more}", words.weight
         )
-    if REJECTION_PREFIX in text:
+    if Reason.REJECTED in reasons:
         return _Wording(PODS_REJECTED, WITHIN_LIMITS)
-    if "cannot be bound" in text:
+    if Reason.CLAIM_UNBOUND in reasons:
         return _Wording(NO_VOLUME, ADD_CLASS_OR_VOLUME)
+    if words.type == ROLLOUT_STUCK:
+        return evolve(words, suggestion=f"{allow}, or {words.suggestion}")
     return words
 
 
@@ -289,10 +317,10 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
     first = outcome.evidence[0]
     operation = outcome.plan.sentence()
     when = f" when {operation}" if operation else ""
-    if outcome.plan.kind is OperationKind.RUN and outcome.about.startswith("CronJob"):
+    if outcome.plan.kind is OperationKind.RUN and outcome.about.startswith("CronJob "):
         when += " (simulated with a schedule of once a minute)"
     finding = ManifestFinding(
-        words.name,
+        words.type,
         (f"{first}{when}", *outcome.evidence[1:], *describe_similar(outcome.others)),
         words.suggestion,
         words.weight,
@@ -301,8 +329,13 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
         shown=outcome.trace,
         happened=outcome.happened,
         blames=_blamed_fields(outcome),
+        mentions=() if outcome.owner is None else (kind_and_key_of(outcome.owner),),
+        reasons=reasons_in(outcome.evidence),
     )
-    return explain_rejection(finding) if words.name == PODS_REJECTED else finding
+    if words.type != PODS_REJECTED:
+        return finding
+    objects = (obj for obj in outcome.trace.config.objects if kind_and_key_of(obj) == outcome.about)
+    return explain_rejection(finding, next(objects, None))
 
 
 def _blamed_fields(outcome: OperationFailure) -> tuple[str, ...]:

@@ -33,6 +33,9 @@ from wavetank.invariants.feasibility.deadline import TimeLeft, share_of_deadline
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.invariants.feasibility.transforms import cordon_nodes
+from wavetank.invariants.statements import (
+    facts_of,
+)
 from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.installation import without_idle_hooks
 from wavetank.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
@@ -140,10 +143,10 @@ def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> P
     unasked, assumed = list_unevaluated(busy, question), list_assumptions(busy, question)
     outcome, confirmed = solve_question(wanted, question, left), 0
     if isinstance(outcome.answer, Infeasible):
-        reasons = " ".join(outcome.answer.reasons)
+        named = {name for each in outcome.answer.reasons for name in facts_of(each).objects}
         is_rejected = wanted.rejected or outcome.answer.by == "admission"
         if moved := sorted(
-            each for each in find_retargeted_workloads(wanted, question) if each in reasons
+            each for each in find_retargeted_workloads(wanted, question) if each in named
         ):
             why = (
                 f"the current pods of {format_names(moved)} cannot be placed, but their template "

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import re
+from typing import Any
 
 from attrs import evolve
 
 from wavetank.checks.findings import ManifestFinding, SimilarObjects
-from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
+from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, Rejection
+from wavetank.invariants.statements import (
+    facts_of,
+)
+from wavetank.inventory.workloads import pod_of
+from wavetank.model.api.carried import within
 
 WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"
 
-_INVALID = re.compile(r"Pod \S+ is invalid: (.+)", re.DOTALL)
-_NEXT_CAUSE = re.compile(r"; (?=(?:spec|metadata)\.\S+: )")
-_NO_VOLUME = re.compile(r"the pod has no volume '(.+)'")
 _LIMITS = re.compile(r"LimitRange|usage per|limit to request|\.resources\b|\blimits?\b")
+"""Matches the messages of the LimitRanger admission plugin, which sets no Status causes."""
 
 
 def advise_on_rejection(message: str) -> str:
@@ -22,35 +26,53 @@ def advise_on_rejection(message: str) -> str:
     return WITHIN_LIMITS if _LIMITS.search(message) else "correct what the API server objects to"
 
 
-def explain_rejection(finding: ManifestFinding) -> ManifestFinding:
-    """Return the finding of a simulation with the rejection first, and a fix for that rejection."""
-    line = next((each for each in finding.story if each.startswith(REJECTION_PREFIX)), None)
-    if line is None:
+def explain_rejection(finding: ManifestFinding, owner: Any = None) -> ManifestFinding:
+    """Return the finding of a simulation with the rejection first, and a fix for that rejection.
+
+    ``owner`` is the workload whose pods are rejected.
+    """
+    details = (facts_of(each).details for each in finding.story)
+    rejection = next((each for each in details if isinstance(each, Rejection)), None)
+    if rejection is None:
         return finding
     similar = [each for each in finding.story if isinstance(each, SimilarObjects)]
-    kind, _, message = line.removeprefix(f"{REJECTION_PREFIX} a ").partition(": ")
-    invalid = _INVALID.fullmatch(message)
-    causes = _NEXT_CAUSE.split(invalid[1]) if invalid else [message]
-    fields = [each.partition(": ")[0] for each in causes] if invalid else []
-    volumes = list(dict.fromkeys(name for each in causes for name in _NO_VOLUME.findall(each)))
+    kind, message, causes = rejection
+    lines = [f"{each.field}: {each.message}" for each in causes]
+    fields = list(dict.fromkeys(each.field for each in causes))
     fix = advise_on_rejection(message)
-    if volumes:
+    if volumes := _missing_volumes(owner):
         fix = f"add {', '.join(volumes)} to the pod's volumes, or remove the mounts"
     elif fields and not all(".resources" in each for each in fields):
-        fix = f"correct {', '.join(dict.fromkeys(fields))} in the pod template"
+        fix = f"correct {', '.join(fields)} in the pod template"
     what = "claims" if kind == "PersistentVolumeClaim" else "pods"
-    why = "as invalid" if invalid else f"and says: {message}"
+    why = "as invalid" if causes else f"and says: {message}"
     first = f"the API server rejects the {what} of {finding.about} {why}"
-    step = f"{REJECTION_PREFIX} a {kind}: {causes[0]}"
+    step = f"{REJECTION_PREFIX} a {kind}: {next(iter(lines), message)}"
     *before, last = finding.happened or (step,)
-    is_shown = any(REJECTION_PREFIX in each for each in (*before, last))
     return evolve(
         finding,
-        story=(f"{first}:", *causes, *similar) if invalid else (first, *similar),
+        story=(f"{first}:", *lines, *similar) if causes else (first, *similar),
         suggestion=fix,
-        happened=finding.happened if is_shown else (*before, step, last),
+        happened=(*before, step, last),
         field_path=_template_path(finding.about, fields[0]) if fields else "",
     )
+
+
+def _missing_volumes(owner: Any) -> list[str]:
+    """Return the volumes that the workload's containers mount, and that it does not define."""
+    if (pod := pod_of(owner)) is None:
+        return []
+    claims = (
+        within(each, "metadata") for each in getattr(owner.spec, "volume_claim_templates", ())
+    )
+    defined = {each.get("name") for each in (*claims, *(pod.spec.rest.get("volumes") or ()))}
+    mounted = (
+        each["name"]
+        for container in (*pod.spec.containers, *pod.spec.init_containers)
+        for field in ("volumeMounts", "volumeDevices")
+        for each in container.rest.get(field) or ()
+    )
+    return [name for name in dict.fromkeys(mounted) if name not in defined]
 
 
 def _template_path(owner: str, field: str) -> str:

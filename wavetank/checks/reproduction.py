@@ -12,6 +12,10 @@ from wavetank.checks.small_cluster import MAX_SMALL_CLUSTER_NODES, estimate_pods
 from wavetank.checks.timeline import summarize_run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
+from wavetank.invariants.statements import (
+    Reason,
+    reasons_in,
+)
 from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
@@ -49,7 +53,8 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
         run.settle()
     if not run.findings or run.findings[0].invariant is not invariant:
         return cause
-    if not any(experiment.says in line for line in run.findings[0].evidence):
+    says, evidence = experiment.says, run.findings[0].evidence
+    if says not in (reasons_in(evidence) if isinstance(says, Reason) else "\n".join(evidence)):
         return cause
     trace = build_trace(run, None, "experiment", None)
     return evolve(cause, shown=trace, happened=summarize_run(run, with_evidence=True))

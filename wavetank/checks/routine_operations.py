@@ -29,8 +29,10 @@ from wavetank.extensions import invariants_for
 from wavetank.hunts.hunt import HuntProgress
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.operations.object_intent import is_checked_in_isolation
-from wavetank.invariants.operations.rollouts_and_drains import LACKS_PODS_SUFFIX
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    facts_of,
+)
 from wavetank.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -376,11 +378,13 @@ def _shrink_run(run: Run[Any]) -> Run[Any]:
 
 
 def _group_evidence(evidence: Sequence[str]) -> dict[str, tuple[str, ...]]:
-    """Group lines of evidence by the kind and key of the object that they concern."""
+    """Group lines of evidence by the kind and key of the object that they concern.
+
+    The evidence of an invariant that states no object, such as a user's, goes by its first words.
+    """
     found: dict[str, tuple[str, ...]] = {}
-    name = ""
+    name = " ".join(evidence[0].split()[:2])
     for line in evidence:
-        if not name or line.endswith(LACKS_PODS_SUFFIX):
-            name = " ".join(line.split()[:2])
+        name = facts_of(line).about or name
         found[name] = (*found.get(name, ()), line)
     return found

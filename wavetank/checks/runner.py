@@ -17,11 +17,6 @@ from math import inf
 from attrs import define, evolve, field, frozen
 
 from wavetank.checks.advice import review_findings
-from wavetank.checks.autoscalers import TWO_SCALERS, check_autoscalers
-from wavetank.checks.budgets import check_budgets
-from wavetank.checks.claims import NO_VOLUME, check_claims
-from wavetank.checks.cluster_health import check_cluster_health
-from wavetank.checks.dependencies import check_dependencies
 from wavetank.checks.fault_injection import GRACE_SECONDS, restrict_hunt, run_hunt
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -32,23 +27,14 @@ from wavetank.checks.hunt_options import (
     HuntOptions,
 )
 from wavetank.checks.isolated_trials import plan_trials
-from wavetank.checks.misconfigurations import suspect_misconfigurations
-from wavetank.checks.operation_findings import CHURN, PODS_REJECTED, ROLLOUT_OUTAGE, merge_findings
+from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.partitions import is_large, partition_cluster
-from wavetank.checks.ports import check_ports
-from wavetank.checks.quotas import check_quotas
-from wavetank.checks.references import check_references
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.checks.rollout_traffic import check_rollout_traffic
-from wavetank.checks.rollouts import (
-    check_paused,
-    check_single_replicas,
-    check_slow_rollouts,
-)
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
 from wavetank.checks.rules import declared
-from wavetank.checks.scheduling import check_placement
-from wavetank.checks.selectors import check_selectors
+from wavetank.checks.rules.autoscalers import TWO_SCALERS
+from wavetank.checks.rules.claims import NO_VOLUME
+from wavetank.checks.rules.operations import CHURN, PODS_REJECTED, ROLLOUT_OUTAGE, TIMEOUT
 from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
@@ -79,22 +65,6 @@ from wavetank.support.input_warnings import on_warning
 from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
-STATIC_CHECKS: tuple[Callable[[Manifests], Iterator[ManifestFinding]], ...] = (
-    check_cluster_health,
-    check_budgets,
-    check_quotas,
-    check_references,
-    check_dependencies,
-    check_ports,
-    check_claims,
-    check_selectors,
-    check_autoscalers,
-    check_paused,
-    check_single_replicas,
-    check_slow_rollouts,
-)
-"""The static checks that do not depend on node capacity. Each yields problems and warnings."""
-
 EXCLUDED_FROM_HUNT = (CHURN, PODS_REJECTED, NO_VOLUME, TWO_SCALERS)
 """Objects with these findings are left out of the hunt, which would only find them again."""
 
@@ -122,11 +92,11 @@ def run_static_checks(
     """Yield the findings that need no simulation. ``ends`` is a deadline on the monotonic clock."""
     seconds = min(ends - time.monotonic(), STATIC_SECONDS)
     left = WorkLimit(seconds) if ends == inf else start_deadline(seconds)
-    about_room = check_placement(manifests, config, left)
+    about_room = (f for each in declared("CAPACITY_CHECKS") for f in each(manifests, config, left))
     yield from (
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
-    for causes in (*STATIC_CHECKS, *declared("STATIC_CHECKS")):
+    for causes in declared("STATIC_CHECKS"):
         yield from causes(manifests)
 
 
@@ -338,9 +308,9 @@ class _Check:
         merged = merge_findings(self.causes, self.days.outcomes)
         self.causes = list(adjust_for_generated_nodes(merged, manifests))
         if self.days.is_at_rest:
-            down = {cause.about for cause in self.causes if cause.name == ROLLOUT_OUTAGE}
-            findings = check_rollout_traffic(manifests, config, down)
-            self._collect(findings, self._share(REQUESTS_SHARE))
+            down = {cause.about for cause in self.causes if cause.is_a(ROLLOUT_OUTAGE)}
+            for simulate in declared("TRAFFIC_CHECKS"):
+                self._collect(simulate(manifests, config, down), self._share(REQUESTS_SHARE))
 
     def simulate_upgrade(self, upgrade: Upgrade) -> None:
         """Add the findings of the upgrade, in place of the warnings that it decides."""
@@ -351,7 +321,7 @@ class _Check:
 
     def hunt(self, is_custom: bool) -> None:
         """Inject faults. ``is_custom``: whether the user has set up the hunt."""
-        excluded = {each.about for each in self.causes if each.name.startswith(EXCLUDED_FROM_HUNT)}
+        excluded = {each.about for each in self.causes if each.is_a(*EXCLUDED_FROM_HUNT)}
         objects = tuple(o for o in self.config.objects if kind_and_key_of(o) not in excluded)
         self.config, self.not_hunted = restrict_hunt(
             evolve(self.config, objects=objects), self.restrictions, self._share(1)
@@ -371,7 +341,7 @@ class _Check:
 
 def _simulate_checks(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
     """Yield the suspected findings that their experiments confirm, then the simulated checks."""
-    for suspect in (suspect_misconfigurations, *declared("CONFIRMED_CHECKS")):
+    for suspect in declared("CONFIRMED_CHECKS"):
         tried = (reproduce_finding(cause, config) for cause in suspect(manifests))
         yield from (cause for cause in tried if cause.shown is not None)
     for simulate in declared("SIMULATED_CHECKS"):
@@ -380,9 +350,7 @@ def _simulate_checks(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
 
 def _report_timeout(limit: HuntBudget) -> ManifestFinding:
     message = f"not every rollout and drain was simulated within the limit of {limit}"
-    return ManifestFinding(
-        "not everything was tried", (message,), "increase --timeout", Severity.UNDECIDED
-    )
+    return ManifestFinding(TIMEOUT, (message,), "increase --timeout", Severity.UNDECIDED)
 
 
 def adjust_for_generated_nodes(

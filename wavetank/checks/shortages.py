@@ -5,95 +5,72 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Sequence
 
-from attrs import evolve
-
-from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.scheduling import RELAX_CONSTRAINTS
-from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
-
-_DEMAND = re.compile(r"([\d,]+ pods? of .+?)(?:, requesting (.+?)(?: each)?,)? must be placed")
-_REQUEST = re.compile(r"(?:^|, )([^\s,]+(?: \([^)]*\)| attachments of \S+)?) ([^\s,]+(?:,\d+)*)")
-_CAPACITY = re.compile(r"free (.+): (\S+) in total on ([\d,]+) nodes?, at most (\S+) on one node")
-_APART = re.compile(
-    r"anti-affinity of (.+): no (two matching pods|matching pod) in the same (\S+) "
-    r"\(([\d,]+) domains?\)(.*)"
-)
-_TOGETHER = re.compile(r"affinity of (.+): (requires .+)")
-_SPREAD = re.compile(r"topology spread of (.+): maxSkew (\d+) over (\S+), with ([\d,]+) \w+(.*)")
+from wavetank.invariants.feasibility.messages import Capacity, TopologyRule
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, PodGroup
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import facts_of
+from wavetank.model.api.quantity import format_amount
 
 
-def explain_shortage(finding: ManifestFinding) -> ManifestFinding:
-    """Return the finding with its constraints as a sentence, or unchanged if it lists none."""
-    story, suggestion = _restate(finding.story), finding.suggestion
-    if suggestion == RELAX_CONSTRAINTS and all(
-        _DEMAND.fullmatch(line) or _CAPACITY.fullmatch(line) for line in finding.story
-    ):
-        suggestion = "run fewer pods, lower their requests, or add a node that has what they need"
-    return evolve(finding, story=story, suggestion=suggestion, happened=_restate(finding.happened))
+def is_about_capacity(reasons: Sequence[str]) -> bool:
+    """Return whether the solver names only requests and free capacity."""
+    return all(isinstance(facts_of(each).details, PodGroup | Capacity) for each in reasons)
 
 
-def _restate(lines: Sequence[str]) -> tuple[str, ...]:
+def restate_reasons(reasons: Sequence[str]) -> tuple[str, ...]:
     """Reword each constraint. One demand and the limit after it become one line."""
-    scarce = {found[1] for found in map(_CAPACITY.fullmatch, lines) if found}
-    demands = [_DEMAND.fullmatch(line) for line in lines]
+    details = [facts_of(each).details for each in reasons]
+    scarce = {each.resource for each in details if isinstance(each, Capacity)}
+    demands = [isinstance(each, PodGroup) for each in details]
     restated: list[str] = []
-    for at, (line, demand) in enumerate(zip(lines, demands, strict=True)):
-        if demand:
-            restated.append(_restate_demand(demand, scarce))
+    for at, reason in enumerate(reasons):
+        if demands[at]:
+            restated.append(_restate_demand(details[at], scarce))
         elif not at or not demands[at - 1]:
-            restated.append(_restate_limit(line, len(scarce) > 1))
-        elif sum(map(bool, demands)) == 1:
-            restated[-1] += f", but {_restate_limit(line, len(scarce) > 1)}"
+            restated.append(_restate_limit(reason, len(scarce) > 1))
+        elif sum(demands) == 1:
+            restated[-1] += f", but {_restate_limit(reason, len(scarce) > 1)}"
         else:
-            restated.append(f"but {_restate_limit(line, len(scarce) > 1)}")
+            restated.append(f"but {_restate_limit(reason, len(scarce) > 1)}")
     return tuple(restated)
 
 
-def _restate_demand(demand: re.Match[str], scarce: Collection[str]) -> str:
+def _restate_demand(group: PodGroup, scarce: Collection[str]) -> str:
     """Name only the requests that the nodes cannot meet."""
-    is_one = demand[1].startswith("1 ")
+    pods = f"{format_count(group.count, 'pod')} of {group.name}"
     needs = " and ".join(
-        f"{amount} {name.replace('devices', 'device') if amount == '1' else name}"
-        for name, amount in _REQUEST.findall(demand[2] or "")
-        if name in scarce
+        f"{shown} {name.replace('devices', 'device') if shown == '1' else name}"
+        for name, amount in group.requests.items()
+        if name in scarce and name != "pods" and (shown := format_amount(name, amount))
     )
-    if is_one:
-        return f"{demand[1]} needs {needs or 'a node'}"
-    return f"{demand[1]} need {needs} each" if needs else f"{demand[1]} need to run at once"
+    if group.count == 1:
+        return f"{pods} needs {needs or 'a node'}"
+    return f"{pods} need {needs} each" if needs else f"{pods} need to run at once"
 
 
-def _restate_limit(line: str, names_resource: bool) -> str:
-    if found := _CAPACITY.fullmatch(line):
-        name, total, nodes, most = found.groups()
-        have = "the only node has" if nodes == "1" else f"the {nodes} nodes have"
+def _restate_limit(reason: str, names_resource: bool) -> str:
+    limit = facts_of(reason).details
+    if isinstance(limit, Capacity):
+        name, free = limit
+        total, most = (format_amount(name, each) for each in (sum(free), max(free, default=0)))
+        have = "the only node has" if len(free) == 1 else f"the {len(free):,} nodes have"
         if name == "pods":
             return f"{have} room for {total} pods"
         is_named = names_resource or not name.startswith("devices")
-        each = "" if nodes == "1" or total == "0" else f", at most {most} on one node"
+        each = "" if len(free) == 1 or not sum(free) else f", at most {most} on one node"
         return f"{have} {total}{f' {name}' * is_named} free{each}"
-    if found := _APART.fullmatch(line):
-        owner, who, key, count, rest = found.groups()
-        limit = "one matching pod per" if who.startswith("two") else "no matching pod in its"
-        unit = _domain(key)
-        return f"the anti-affinity of {owner} allows {limit} {unit}, {_there_are(count, key)}{rest}"
-    if found := _TOGETHER.fullmatch(line):
-        return f"the affinity of {found[1]} {found[2]}"
-    if found := _SPREAD.fullmatch(line):
-        owner, skew, key, count, rest = found.groups()
-        return (
-            f"the topology spread of {owner} lets the pods per {_domain(key)} differ by at most "
-            f"{skew} (maxSkew), {_there_are(count, key)}{rest}"
-        )
-    return line
-
-
-def _domain(key: str) -> str:
-    return {HOSTNAME_LABEL: "node", "topology.kubernetes.io/zone": "zone"}.get(key, f"{key} value")
-
-
-def _there_are(count: str, key: str) -> str:
-    unit = _domain(key).split()[-1]
-    return f"and there is 1 {unit}" if count == "1" else f"and there are {count} {unit}s"
+    if not isinstance(limit, TopologyRule):
+        return reason
+    rule = f"the {limit.rule} of {limit.owners}"
+    if limit.rule == "affinity":
+        return f"{rule} requires a matching pod in the same {limit.key}"
+    known = {HOSTNAME_LABEL: "node", "topology.kubernetes.io/zone": "zone"}
+    unit = known.get(limit.key, f"{limit.key} value")
+    domains = format_count(limit.domains, known.get(limit.key, "value"))
+    ending = f"and there {'is' if limit.domains == 1 else 'are'} {domains}{limit.remark}"
+    if limit.rule == "anti-affinity":
+        allowed = "one matching pod per" if limit.limit else "no matching pod in its"
+        return f"{rule} allows {allowed} {unit}, {ending}"
+    return f"{rule} lets the pods per {unit} differ by at most {limit.limit} (maxSkew), {ending}"

@@ -48,8 +48,8 @@ def _with_terms(
         if each.kind == "HorizontalPodAutoscaler"
         and (each.metadata.namespace, each.metadata.name) == (namespace, stand_in.name)
     ]
-    text = " ".join((finding.about, *finding.story))
-    if not any(_mention(kind, namespace, name).search(text) for kind, name in concerned):
+    involved = (finding.about, *finding.mentions)
+    if not any(f"{kind} {namespace}/{name}" in involved for kind, name in concerned):
         return finding
 
     def reworded(line: str) -> str:

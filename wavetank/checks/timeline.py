@@ -15,6 +15,9 @@ from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.operations.diagnosis import container_statuses_of
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    facts_of,
+)
 from wavetank.model.apiserver.requests import patched_fields
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.observed import ApiEvent
@@ -63,7 +66,8 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
     lines: list[tuple[str, bool]] = []
     world = Run(run.layer, run.config, run.checker).world  # cached, unlike layer.start
     evidence = run.findings[0].evidence
-    named = set() if with_evidence else set(map(_workload_key, _KEY.findall(" ".join(evidence))))
+    names = (name for each in map(facts_of, evidence) for name in (each.about, *each.objects))
+    named = {_workload_key(name.partition(" ")[2]) for name in names if name and not with_evidence}
     for action in (*run.actions, *_first_rounds(run)):
         moved = run.layer.step(world, action)
         world = moved.world
@@ -110,9 +114,6 @@ def _patched_fields(body: Any, prefix: str) -> Iterator[str]:
         else:
             text = patched_fields(FrozenMap({prefix + key: value}), "merge")
             yield f"changes {prefix}{key}" if text.endswith("...") or '"$' in text else text
-
-
-_KEY = re.compile(r"[\w-]+/[\w.-]+")
 
 
 def _workload_key(key: str) -> str:

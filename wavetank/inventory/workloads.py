@@ -60,6 +60,11 @@ class Workload:
         return format_object_name(self.kind, self.namespace, self.name)
 
     @property
+    def kind_and_key(self) -> str:
+        """The name by which findings refer to it, such as ``Deployment default/web``."""
+        return kind_and_key_of(self.template_of)
+
+    @property
     def as_scaled(self) -> Any:
         """The object, with its replicas raised to the minimum of its autoscaler."""
         obj = self.template_of

@@ -87,9 +87,10 @@ class ReaderWarning:
     id: str
     place: SourceLocation
     message: str
+    fix: str = ""
 
     def __str__(self) -> str:
-        return self.place.describe(self.message)
+        return self.place.describe("; ".join(filter(None, (self.message, self.fix))))
 
 
 class Excerpt(str):
@@ -227,8 +228,8 @@ class _Parser:
     def _error(self, line: int, message: str) -> BadInput:
         return SourceLocation(self.file, self.number, line).error(message)
 
-    def _warn(self, id: str, line: int, message: str) -> None:
-        self.warn(ReaderWarning(id, SourceLocation(self.file, self.number, line), message))
+    def _warn(self, id: str, line: int, message: str, fix: str) -> None:
+        self.warn(ReaderWarning(id, SourceLocation(self.file, self.number, line), message, fix))
 
     def _check_depth(self, line: int, depth: int) -> None:
         if depth > MAX_DEPTH:
@@ -237,8 +238,8 @@ class _Parser:
     def _note_key(self, lines: dict[str, int], key: str, line: int) -> None:
         """Record the line of a mapping's key in ``lines``, and warn if it is already there."""
         if key in lines:
-            message = f"duplicate field {key!r} replaces the one on line {lines[key]}; remove one"
-            self._warn("duplicate-key", line, message)
+            message = f"duplicate field {key!r} replaces the one on line {lines[key]}"
+            self._warn("duplicate-key", line, message, "remove one of the two fields")
         lines[key] = line
 
 
@@ -393,8 +394,8 @@ class _YamlParser(_Parser):
         if type(event) is yaml.ScalarEvent:
             key: str = self._scalar(event, line, resolve_key)
             if key in ("true", "false") and key != event.value:
-                message = f"the field name {event.value} is read as {key!r}; quote it"
-                self._warn("boolean-key", line, message)
+                message = f"the field name {event.value} is read as {key!r}"
+                self._warn("boolean-key", line, message, "quote it")
             if event.anchor is not None:
                 self._value(event, depth)
             return key
@@ -418,8 +419,8 @@ class _YamlParser(_Parser):
                 merged.setdefault(name, item)
         for name, item in merged.items():
             if name in lines and fields[name].plain() != item.plain():
-                message = f"<< replaces the field {name!r} on line {lines[name]}; put << first"
-                self._warn("merge-overrides-key", line, message)
+                message = f"<< replaces the field {name!r} on line {lines[name]}"
+                self._warn("merge-overrides-key", line, message, "put << first")
         fields.update(merged)
 
 

@@ -19,6 +19,17 @@ MAX_IDLE_ROUNDS = 32
 """Rounds without progress after which it is given up: longer than the largest restart back-off."""
 
 
+class NotConverged(BadInput):
+    """The cluster does not converge, for this ``reason``."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f"{self.reason}; `wavetank check` on the manifests shows why"
+
+
 def pending_work(state: Any) -> list[str]:
     """Return what keeps a state from being converged; empty if it is.
 
@@ -73,7 +84,5 @@ def rounds_to_converge(layer: Model[Any], config: Any) -> int:
         if recent.count(pending) == MAX_IDLE_ROUNDS:
             break
         recent.append(pending)
-    raise BadInput(
-        f"cannot start converged: {'; '.join(pending[:3]) or 'the cluster keeps changing'}; "
-        "`wavetank check` on the manifests shows why"
-    )
+    why = "; ".join(pending[:3]) or "the cluster keeps changing"
+    raise NotConverged(f"cannot start converged: {why}")

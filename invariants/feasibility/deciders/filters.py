@@ -26,7 +26,7 @@ from wavetank.invariants.feasibility.deciders.constraints import (
     Topology,
 )
 from wavetank.invariants.feasibility.deciders.node_masks import NodeMasks
-from wavetank.invariants.feasibility.messages import format_capacity, format_names
+from wavetank.invariants.feasibility.messages import TopologyRule, format_capacity, format_names
 from wavetank.invariants.feasibility.problem import (
     HostPort,
     Label,
@@ -39,6 +39,10 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.invariants.feasibility.volumes import Claim, Volume, node_name_terms
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+)
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
@@ -258,12 +262,15 @@ class FilterConstraints:
             roles, allowed = _build_roles(own, selected), _nodes_outside_domains(running, topology)
             both = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
             who = "no two matching pods" if both else "no matching pod"
-            reason = (
-                f"anti-affinity of {self._names(own)}: {who} in the same {term.topology_key} "
-                f"({format_count(topology.size, 'domain')})"
+            taken, key = np.count_nonzero(topology.sums(running)[:-1]), term.topology_key
+            remark, names = f", with {taken:,} already occupied" if taken else "", self._names(own)
+            reason = state(
+                f"anti-affinity of {names}: {who} in the same {key} "
+                f"({format_count(topology.size, 'domain')}){remark}",
+                details=TopologyRule(
+                    "anti-affinity", names, key, topology.size, bool(both), remark
+                ),
             )
-            if taken := np.count_nonzero(topology.sums(running)[:-1]):
-                reason += f", with {taken:,} already occupied"
             yield from (NodeRestriction(reason, g, allowed) for g in own)
             room = np.append(np.ones(topology.size, np.int64), UNLIMITED_PODS)
             if topology.is_fine:
@@ -299,10 +306,9 @@ class FilterConstraints:
                 owners[terms, group.namespace].append(g)
         for (terms, space), own in owners.items():
             keys = list(dict.fromkeys(term.topology_key for term in terms))
-            reason = (
-                f"affinity of {self._names(own)}: requires a matching pod in the same "
-                f"{' and '.join(keys)}"
-            )
+            rule = TopologyRule("affinity", self._names(own), " and ".join(keys))
+            text = f"affinity of {rule.owners}: requires a matching pod in the same {rule.key}"
+            reason = state(text, details=rule)
             selected, on = self._about(terms, space)
             topologies = tuple(map(self.nodes.topology, keys))
             running = tuple(each.sums(on) for each in topologies)
@@ -342,11 +348,14 @@ class FilterConstraints:
                 not it.stopping and counts_for_spread(spread, it.namespace, it.labels, first)
             ),
         )
-        reason = (
-            f"topology spread of {self._names(own)}: maxSkew {spread.max_skew} over "
-            f"{spread.topology_key}, with {format_count(over.size, 'domain')}"
+        remark = f", fewer than minDomains {spread.min_domains}" if few and over.size else ""
+        names, key, skew = self._names(own), spread.topology_key, spread.max_skew
+        reason = state(
+            f"topology spread of {names}: maxSkew {skew} over {key}, with "
+            f"{format_count(over.size, 'domain')}{remark}",
+            Reason.SPREAD,
+            details=TopologyRule("topology spread", names, key, over.size, skew, remark),
         )
-        reason += f", fewer than minDomains {spread.min_domains}" if few and over.size else ""
         yield SpreadRule(
             reason, _build_roles(own, selected), (over,), (over.sums(on),), spread.max_skew, few
         )

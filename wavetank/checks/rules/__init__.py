@@ -9,6 +9,8 @@ A module defines any of these tuples:
   ``Experiment``. One is reported only if its experiment violates the invariant.
 - ``SIMULATED_CHECKS``: functions of the manifests and the ``KubeConfig`` built from them, which
   run their own simulation. They must bound it in steps, not in time.
+- ``CAPACITY_CHECKS``: as those, with a limit for the solver. They depend on the size of the nodes.
+- ``TRAFFIC_CHECKS``: as those, with the Services in which routine operations cause an outage.
 
 For example::
 
@@ -17,19 +19,21 @@ For example::
     def check_env(manifests: Manifests) -> Iterator[ManifestFinding]:
         ...
         yield ManifestFinding(
-            DUPLICATE.id,
+            DUPLICATE,
             (f"{title} sets {name} twice",),
             "remove one of the two entries",
             Severity.WARNING,
             about="Deployment default/web",
+            subject=name,
             field_path="spec.template.spec.containers[0].env[3]",
         )
 
     FINDING_TYPES = (DUPLICATE,)
     STATIC_CHECKS = (check_env,)
 
-``about`` and ``field_path`` give the finding its file and line. See ``Severity`` for the choice of
-a severity. The first line of the story should stand alone, because a report may print no other.
+``about`` and ``field_path`` give the finding its file and line, and ``about`` and ``subject`` its
+identity. See ``Severity`` for the choice of a severity. The first line of the story should stand
+alone, because a report may print no other.
 """
 
 from __future__ import annotations

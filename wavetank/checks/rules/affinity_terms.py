@@ -8,10 +8,13 @@ from typing import NamedTuple
 from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.references import describe_labels, is_near
+from wavetank.checks.rules.references import describe_labels, is_near
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.operations.pod_intent import affinity_and_spread_selectors_match_pods
 from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.container_settings import pod_spec_path
 from wavetank.inventory.demand import REVISION_LABELS
 from wavetank.inventory.workloads import (
@@ -28,7 +31,9 @@ from wavetank.model.cluster.users import Apply
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 
-UNSATISFIABLE = FindingType("affinity-unsatisfiable", "Required pod affinity selects no pods")
+UNSATISFIABLE = FindingType(
+    "affinity-unsatisfiable", "Required pod affinity selects no pods", is_blocking=True
+)
 INEFFECTIVE = FindingType("scheduling-rule-ineffective", "Scheduling rule selects no pods")
 
 GENERATED_LABELS = frozenset(
@@ -128,7 +133,7 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
         unless = "" if is_certain else ", unless such a pod already runs in the cluster"
         small = with_replicas_at_most(owner, 1)
         yield ManifestFinding(
-            UNSATISFIABLE.id,
+            UNSATISFIABLE,
             (
                 f"the {rule.kind} of {workload.title} {selects}: its pods stay Pending{unless}",
                 *details,
@@ -142,7 +147,7 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
                 workload_pods_are_created_and_scheduled,
                 (),
                 (fixed_actions(Apply(kind_and_key_of(small))), *fair_rounds(1)),
-                "cannot be scheduled",
+                Reason.UNSCHEDULABLE,
                 {"edits": (small,)},
             ),
         )
@@ -154,7 +159,7 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
         workload.replicas > 1 or workload.scaled_by or near not in (None, workload)
     )
     yield ManifestFinding(
-        INEFFECTIVE.id,
+        INEFFECTIVE,
         (f"the {rule.kind} of {workload.title} {selects}: the rule would have no effect", *details),
         fix,
         Severity.WARNING

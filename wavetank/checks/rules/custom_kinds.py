@@ -13,8 +13,11 @@ from wavetank.checks.small_cluster import estimate_pods
 from wavetank.checks.timeline import summarize_run
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+    reasons_in,
+)
 from wavetank.inventory.workloads import kind_and_key_of, selected_workloads, workloads_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters import SURGE_PODS
@@ -28,20 +31,28 @@ from wavetank.traces.record import build_trace
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 UNKNOWN_PODS = FindingType("custom-kind-has-pods", "Pods of a custom resource are not simulated")
-NO_SURGE_ROOM = FindingType("surge-does-not-fit", "Second set of pods does not fit")
+NO_SURGE_ROOM = FindingType(
+    "surge-does-not-fit", "Second set of pods does not fit", is_blocking=True
+)
 
 FINDING_TYPES = (
     UNKNOWN_PODS,
     NO_SURGE_ROOM,
-    FindingType("argo-rollout-invalid", "Argo Rollout is invalid"),
-    FindingType("argo-rollout-reference-missing", "Argo Rollout refers to a missing object"),
+    FindingType("argo-rollout-invalid", "Argo Rollout is invalid", is_blocking=True),
+    FindingType(
+        "argo-rollout-reference-missing",
+        "Argo Rollout refers to a missing object",
+        is_blocking=True,
+    ),
     FindingType("scaled-object-rejected", "KEDA rejects a ScaledObject"),
     FindingType("scales-to-zero", "Workload is scaled to zero"),
-    FindingType("route-not-accepted", "Gateway does not accept a route"),
-    FindingType("route-backend-missing", "Route has no backend"),
-    FindingType("reference-grant-missing", "ReferenceGrant is missing"),
-    FindingType("gateway-listener-invalid", "Gateway listener serves no traffic"),
-    FindingType("gateway-certificate-missing", "Gateway listener has no certificate"),
+    FindingType("route-not-accepted", "Gateway does not accept a route", is_blocking=True),
+    FindingType("route-backend-missing", "Route has no backend", is_blocking=True),
+    FindingType("reference-grant-missing", "ReferenceGrant is missing", is_blocking=True),
+    FindingType("gateway-listener-invalid", "Gateway listener serves no traffic", is_blocking=True),
+    FindingType(
+        "gateway-certificate-missing", "Gateway listener has no certificate", is_blocking=True
+    ),
 )
 
 _SEVERITIES = {"error": Severity.WRONG, "warning": Severity.WARNING, "note": Severity.NOTE}
@@ -82,7 +93,7 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
         else:
             continue
         yield ManifestFinding(
-            UNKNOWN_PODS.id,
+            UNKNOWN_PODS,
             (f"{resource.title} {story}" + (f", and {stake} depends on them" if stake else ""),),
             f"write an adapter for {kind}, and load it with --with",
             Severity.UNDECIDED if stake else Severity.NOTE,
@@ -130,9 +141,10 @@ def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
             return
         run.follow([Scale(key_of(owner), workload.replicas + extra)])
         reasons = run.findings[0].evidence[2:] if run.settle() else ()
-        if reasons and (has_nodes or reasons[0].startswith(REJECTION_PREFIX)):
+        is_rejected = Reason.REJECTED in reasons_in(reasons[:1])
+        if reasons and (has_nodes or is_rejected):
             yield ManifestFinding(
-                NO_SURGE_ROOM.id,
+                NO_SURGE_ROOM,
                 (
                     f"{workload.title} starts {format_count(extra, 'new pod')} before it stops an "
                     "old one. They do not all fit, so an update is never promoted",
@@ -141,7 +153,7 @@ def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
                 "make room for twice the replicas, or replace pods gradually with a canary "
                 "strategy (with trafficRouting, set dynamicStableScale: true)",
                 about=kind_and_key_of(owner),
-                about_nodes=not reasons[0].startswith(REJECTION_PREFIX),
+                about_nodes=not is_rejected,
                 shown=build_trace(run, None, "experiment", None),
                 happened=summarize_run(run),
                 field_path="spec.strategy",

@@ -22,7 +22,9 @@ from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.devices import claim_references
 
-MISSING = FindingType("device-claim-missing", "Pod claims devices through a missing object")
+MISSING = FindingType(
+    "device-claim-missing", "Pod claims devices through a missing object", is_blocking=True
+)
 ASSUMED = FindingType("devices-assumed", "Devices are not fully evaluated")
 
 
@@ -56,7 +58,7 @@ def check_device_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     for what, about in assumed:
         fix = "include the cluster's DeviceClasses and ResourceSlices, or check these by hand"
         story = (f"{about}: it is assumed that {what}",)
-        yield ManifestFinding(ASSUMED.id, story, fix, Severity.NOTE, about=about)
+        yield ManifestFinding(ASSUMED, story, fix, Severity.NOTE, about=about)
 
 
 def _report(user: str, missing: str, near: list[str], about: str, path: str) -> ManifestFinding:
@@ -64,11 +66,12 @@ def _report(user: str, missing: str, near: list[str], about: str, path: str) -> 
         f"{user} refers to {missing}, which is not in the manifests; without it pods stay Pending"
     )
     return ManifestFinding(
-        MISSING.id,
+        MISSING,
         (story,),
         f"did you mean {near[0]}?" if near else f"add {missing}, or create it first",
         Severity.WRONG if near else Severity.WARNING,
         about=about,
+        missing=missing,
         field_path=path,
     )
 

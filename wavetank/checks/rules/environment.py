@@ -38,7 +38,7 @@ def check_duplicate_variables(manifests: Manifests) -> Iterator[ManifestFinding]
                     is_same = unused[name] == variable
                     effect = "with the same value" if is_same else "and the later entry wins"
                     yield ManifestFinding(
-                        DUPLICATE.id,
+                        DUPLICATE,
                         (
                             f"container {container.name} of {workload.title} sets {name} twice, "
                             f"{effect} {NOT_SIMULATED}",
@@ -46,6 +46,7 @@ def check_duplicate_variables(manifests: Manifests) -> Iterator[ManifestFinding]
                         "remove one of the two entries",
                         Severity.NOTE if is_same else Severity.WARNING,
                         about=kind_and_key_of(workload.template_of),
+                        subject=f"container {container.name} variable {name}",
                         field_path=f"{path}.env[{nth}]",
                     )
                 unused[name] = variable
@@ -124,7 +125,7 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
             for heap in _heaps(sources | {"its command": command_line_of(container)}, limit):
                 if heap.size >= limit:
                     yield ManifestFinding(
-                        HEAP.id,
+                        HEAP,
                         (
                             f"container {container.name} of {workload.title} allows a heap of "
                             f"{format_amount('memory', heap.size)} ({heap.setting} in "
@@ -135,6 +136,7 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
                         f"set {_smaller_setting(heap, limit)}, or raise the limit",
                         Severity.WARNING,
                         about=kind_and_key_of(workload.template_of),
+                        subject=f"container {container.name}",
                         field_path=f"{path}.resources.limits.memory",
                     )
 

@@ -57,7 +57,7 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
                 continue
             owner, settings = with_scripts(workload, {container.name: behaviour})
             yield ManifestFinding(
-                GRACE_TOO_SHORT.id,
+                GRACE_TOO_SHORT,
                 (
                     f"container {container.name} of {workload.title} {takes}, but "
                     f"terminationGracePeriodSeconds is {grace:,}: {effect}",
@@ -66,6 +66,7 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
                 f"{hook + (stops_in or SHUTDOWN_MARGIN):,}" + ", or shorten the hook" * bool(hook),
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
+                subject=f"container {container.name}",
                 field_path=f"{pod_spec_path(workload)}.terminationGracePeriodSeconds",
                 experiment=Experiment(
                     containers_stop_gracefully,

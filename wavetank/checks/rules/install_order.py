@@ -27,9 +27,15 @@ from wavetank.inventory.workloads import (
 )
 from wavetank.manifests import Manifests
 
-LATER_PHASE = FindingType("install-waits-for-hook", "Installation waits for a later phase")
-CYCLE = FindingType("init-containers-deadlock", "Init containers wait for each other")
-MISSING = FindingType("awaited-object-missing", "Init container waits for a missing object")
+LATER_PHASE = FindingType(
+    "install-waits-for-hook", "Installation waits for a later phase", is_blocking=True
+)
+CYCLE = FindingType(
+    "init-containers-deadlock", "Init containers wait for each other", is_blocking=True
+)
+MISSING = FindingType(
+    "awaited-object-missing", "Init container waits for a missing object", is_blocking=True
+)
 
 ARGO_HOOK, ARGO_WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
 BEFORE, MAIN, AFTER = range(3)
@@ -86,8 +92,17 @@ def check_install_order(manifests: Manifests) -> Iterator[ManifestFinding]:
 def _report(
     kind: FindingType, need: Need, story: str, fix: str, weight: Severity
 ) -> ManifestFinding:
-    about = kind_and_key_of(need.workload.template_of)
-    return ManifestFinding(kind.id, (story,), fix, weight, about=about, field_path=need.field_path)
+    about, path = need.workload.kind_and_key, need.field_path
+    return ManifestFinding(
+        kind,
+        (story,),
+        fix,
+        weight,
+        about=about,
+        field_path=path,
+        subject=need.name,
+        missing=need.name if kind is MISSING else "",
+    )
 
 
 def _awaited_objects(manifests: Manifests) -> Iterator[Need]:

@@ -15,6 +15,9 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import with_scripts
 from wavetank.invariants.operations.pod_intent import pdb_counts_only_long_running_pods
 from wavetank.invariants.operations.rollouts_and_drains import planned_node_drain_completes
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.budgets import describe_limit
 from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
@@ -66,11 +69,11 @@ def _report(budget: Any, servers: Sequence[Workload], job: Workload) -> Manifest
     else:
         effect = "while one of them exists, even a finished one, every eviction is refused"
         experiment = Experiment(
-            planned_node_drain_completes, objects, (_drain_server,), "0 disruptions", settings
+            planned_node_drain_completes, objects, (_drain_server,), Reason.NO_DISRUPTIONS, settings
         )
     blocks = experiment.invariant is planned_node_drain_completes
     return ManifestFinding(
-        SELECTS_JOB_PODS.id,
+        SELECTS_JOB_PODS,
         (
             f"{kind_and_key_of(budget)} ({describe_limit(budget)}) of {servers[0].title} also "
             f"selects the pods of {job.title}: {effect}" + ", so drains block" * blocks,
@@ -78,6 +81,7 @@ def _report(budget: Any, servers: Sequence[Workload], job: Workload) -> Manifest
         f"give the pods of the {job.kind} labels that the budget does not select",
         Severity.WRONG if blocks and job.kind == "CronJob" else Severity.WARNING,
         about=kind_and_key_of(budget),
+        subject=job.kind_and_key,
         field_path="spec.selector",
         experiment=experiment,
     )

@@ -20,6 +20,9 @@ from wavetank.invariants.operations.pod_intent import (
     cronjob_does_not_replace_job_before_completion,
     job_eventually_completes,
 )
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.container_settings import (
     command_line_of,
     containers_of,
@@ -41,9 +44,13 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.life import next_end
 from wavetank.model.world import Action
 
-SIDECAR = FindingType("job-sidecar-never-exits", "Sidecar keeps a Job from completing")
-DEADLINE = FindingType("job-deadline-too-short", "Job is terminated before its run ends")
-OUT_OF_MEMORY = FindingType("job-out-of-memory", "Job exceeds its memory limit")
+SIDECAR = FindingType(
+    "job-sidecar-never-exits", "Sidecar keeps a Job from completing", is_blocking=True
+)
+DEADLINE = FindingType(
+    "job-deadline-too-short", "Job is terminated before its run ends", is_blocking=True
+)
+OUT_OF_MEMORY = FindingType("job-out-of-memory", "Job exceeds its memory limit", is_blocking=True)
 
 FOREVER = 10**8
 """The run time in seconds of a container that does not exit."""
@@ -166,7 +173,7 @@ def _suspect_sidecars(
         effect += ", and concurrencyPolicy: Forbid skips all later runs"
     sidecar, worker = f"container {' and '.join(names)} of {workload.title}", workers[0].name
     yield ManifestFinding(
-        SIDECAR.id,
+        SIDECAR,
         (
             f"{sidecar} keeps running after container {worker} exits, so {effect}"
             if is_certain
@@ -176,7 +183,7 @@ def _suspect_sidecars(
         Severity.WRONG if is_certain else Severity.WARNING,
         about=kind_and_key_of(workload.template_of),
         field_path=endless[0][0],
-        experiment=Experiment(job_eventually_completes, (job,), (), "keeps running", settings),
+        experiment=Experiment(job_eventually_completes, (job,), (), Reason.STILL_RUNNING, settings),
     )
 
 
@@ -220,7 +227,7 @@ def _suspect_deadlines(
         owner, settings = with_scripts(workload, behaviours)
         in_turn = f" ({pods} pods in turn)" if needed != seconds else ""
         yield ManifestFinding(
-            DEADLINE.id,
+            DEADLINE,
             (
                 f"a run of {workload.title} takes {needed:,} seconds{in_turn}, but {whose} "
                 f"activeDeadlineSeconds is {deadline:,}: it fails with DeadlineExceeded",
@@ -254,7 +261,7 @@ def _suspect_replacement(
             yield from pass_time(plane, left)
 
     yield ManifestFinding(
-        DEADLINE.id,
+        DEADLINE,
         (
             f"a run of {workload.title} takes {seconds:,} seconds, but the next one on the "
             f"schedule {spec.schedule!r} replaces it sooner (concurrencyPolicy: Replace)",
@@ -295,7 +302,7 @@ def _suspect_memory(
         if behaviour.memory + behaviour.leaks * seconds > limit:
             owner, settings = with_scripts(workload, declared)
             yield ManifestFinding(
-                OUT_OF_MEMORY.id,
+                OUT_OF_MEMORY,
                 (f"container {each.name} of {workload.title} is OOMKilled before its run ends",),
                 "raise its memory limit above the use that its annotation declares",
                 about=kind_and_key_of(workload.template_of),

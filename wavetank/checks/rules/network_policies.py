@@ -24,6 +24,9 @@ from wavetank.checks.experiment import Experiment, request_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.operations.object_intent import service_request_reaches_listening_pod
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.calls import Call, all_calls, template_pod
 from wavetank.inventory.workloads import Workload, all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
@@ -36,9 +39,13 @@ from wavetank.model.services.ingress import port_of, ways_of
 from wavetank.model.services.policy import EGRESS, INGRESS, Denial, Peer
 from wavetank.model.services.resolver import why_not_cluster_dns
 
-BLOCKS_CALL = FindingType("network-policy-blocks-call", "NetworkPolicy blocks a call")
-BLOCKS_DNS = FindingType("network-policy-blocks-dns", "NetworkPolicy blocks DNS")
-UNREACHABLE = FindingType("service-unreachable", "NetworkPolicy lets no client reach a Service")
+BLOCKS_CALL = FindingType(
+    "network-policy-blocks-call", "NetworkPolicy blocks a call", is_blocking=True
+)
+BLOCKS_DNS = FindingType("network-policy-blocks-dns", "NetworkPolicy blocks DNS", is_blocking=True)
+UNREACHABLE = FindingType(
+    "service-unreachable", "NetworkPolicy lets no client reach a Service", is_blocking=True
+)
 
 OTHER_POLICY_GROUPS = ("cilium.io", "projectcalico.org", "antrea.io", "policy.networking.k8s.io")
 """The API groups of other policies, which can allow what a NetworkPolicy does not."""
@@ -115,17 +122,17 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
         has_rules = any(True for each in applying for _ in policy.rules_of(each, EGRESS))
         if calls:
             call = min(needed or calls, key=lambda each: (each.in_file, each.is_imported))
-            says, why = "DNS query" if denial else None, f"cannot resolve it: {why}"
+            says, why = Reason.DNS_DENIED if denial else None, f"cannot resolve it: {why}"
             is_certain = bool(denial and (needed or call.blocks)) and (
                 has_rules or not call.is_imported
             )
             finding = report_call(manifests, call, BLOCKS_DNS, why, fix, is_certain, says)
         elif has_rules:
             story = (f"{workload.title} cannot resolve any name: {why}",)
-            finding = ManifestFinding(BLOCKS_DNS.id, story, fix, Severity.WARNING)
+            finding = ManifestFinding(BLOCKS_DNS, story, fix, Severity.WARNING)
         else:
             continue
-        yield blamed.policies, _blame(finding, blamed)
+        yield blamed.policies, _blame(evolve(finding, subject=""), blamed)
 
 
 def _advise_dns(manifests: Manifests, source: Peer) -> tuple[str, str]:
@@ -205,10 +212,13 @@ def _check_calls(
             f"allows port {denial.port} {other}{remark}"
         )
         fix += f" {other}" * (not remark)
-        says = f"allows port {denial.port}"  # a failed DNS query does not demonstrate this
+        says = Reason.DENIED  # a failed DNS query does not demonstrate this
         finding = report_call(manifests, call, BLOCKS_CALL, why, fix, not is_self, says)
         if call.is_imported and _is_for_others(manifests, call, service, ports[0]):
             finding = evolve(finding, weight=Severity.NOTE, experiment=None)
+        finding = evolve(
+            finding, subject=f"{call.caller.kind_and_key} to Service {key_of(service)}"
+        )
         yield (call.caller.title, key_of(service)), _blame(finding, denial)
 
 
@@ -240,7 +250,7 @@ def _check_service(manifests: Manifests, service: Service) -> Iterator[ManifestF
         remark, fix = _advise(manifests, policy.ANYONE, port, target, denial)
         if remark or (len(closed) == len(ports) and not _is_reachable(manifests, target)):
             finding = _report(manifests, service, port, "any client", remark, fix, Severity.WRONG)
-            yield _with_caller(manifests, finding, service, port, denial)
+            yield _with_caller(manifests, finding, service, port)
             return
     for port, (_, denial) in closed[:1]:
         fix = f"allow port {denial.port}, or remove it from the Service"
@@ -260,7 +270,6 @@ def _with_caller(
     finding: ManifestFinding,
     service: Service,
     port: ServicePort,
-    denial: Denial,
 ) -> ManifestFinding:
     """Name a workload that calls the closed port, and reproduce the finding with its call."""
     policies = manifests.of_kind("NetworkPolicy")
@@ -272,7 +281,7 @@ def _with_caller(
             and not policy.isolating(policies, _peer(manifests, call.caller), EGRESS)
             and not why_not_cluster_dns(template_pod(call.caller))
         ):
-            says = f"allows port {denial.port}"
+            says = Reason.DENIED
             failed = report_call(manifests, call, UNREACHABLE, "gets no answer", "", True, says)
             story = (*finding.story, *failed.story)
             return evolve(finding, story=story, experiment=failed.experiment)
@@ -361,9 +370,10 @@ def _report(
         service_request_reaches_listening_pod,
         (service, target.template_of, *policies),
         (request_service(service, port),),
-        "NetworkPolicy",
+        Reason.DENIED,
     )
-    finding = ManifestFinding(UNREACHABLE.id, (story,), fix, weight)
+    subject = f"Service {key_of(service)} port {port.port}"
+    finding = ManifestFinding(UNREACHABLE, (story,), fix, weight, subject=subject)
     is_shown = weight is Severity.WRONG
     return _blame(evolve(finding, experiment=experiment) if is_shown else finding, denial)
 

@@ -29,7 +29,7 @@ def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         if not Strategy.of(replicas, strategy.max_surge, strategy.max_unavailable).max_unavailable:
             yield ManifestFinding(
-                SPARE_NODE.id,
+                SPARE_NODE,
                 (
                     f"{cause} allows one pod of {workload.title} per node, and maxUnavailable is "
                     f"0 pods: a rollout would never complete with fewer than "

@@ -7,8 +7,11 @@ from collections.abc import Iterator
 from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.operation_findings import PODS_REJECTED
+from wavetank.checks.rules.operations import PODS_REJECTED
 from wavetank.invariants.operations.object_intent import workload_pods_pass_admission
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.calls import pod_spec_path
 from wavetank.inventory.creation import is_unapplied
 from wavetank.inventory.installation import as_initial_object
@@ -34,7 +37,9 @@ from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import CatchUp
 
-INVALID_LABEL = FindingType("pod-security-label-invalid", "Pod Security label is invalid")
+INVALID_LABEL = FindingType(
+    "pod-security-label-invalid", "Pod Security label is invalid", is_blocking=True
+)
 NOT_ENFORCED = FindingType(
     "pod-security-not-enforced", "Pods violate a Pod Security level that is not enforced"
 )
@@ -47,10 +52,11 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
     for name in labels:
         for cause in label_errors(labels[name]):
             yield ManifestFinding(
-                INVALID_LABEL.id,
+                INVALID_LABEL,
                 (f"the API server rejects Namespace {name}: {cause.field}: {cause.message}",),
                 "use privileged, baseline or restricted, and a version such as latest or v1.34",
                 about=f"Namespace {name}",
+                subject=cause.field,
                 field_path="metadata.labels",
             )
     for workload in all_pod_sources(manifests):
@@ -66,7 +72,7 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
             if found := (standard := standard_of(modes, mode)).violations(pod):
                 reasons = ", ".join(each.reason for each in found)
                 yield ManifestFinding(
-                    NOT_ENFORCED.id,
+                    NOT_ENFORCED,
                     (f'{workload.title} would violate the {mode} level "{standard}": {reasons}',),
                     "correct these fields before the namespace enforces that level",
                     Severity.NOTE,
@@ -81,14 +87,18 @@ def _report_rejected(
 ) -> ManifestFinding:
     owner, found = workload.template_of, standard.violations(pod)
     experiment = Experiment(
-        workload_pods_pass_admission, (owner,), fair_rounds(2), "PodSecurity", {"warm_up": 0}
+        workload_pods_pass_admission, (owner,), fair_rounds(2), Reason.POD_SECURITY, {"warm_up": 0}
     )
     what = f"the pods of {workload.title}"
     if isinstance(owner, Pod):
         new, what = as_initial_object(owner), workload.title
         steps = (fixed_actions(Apply(kind_and_key_of(new)), CatchUp(KUBECTL)),)
         experiment = Experiment(
-            workload_pods_pass_admission, (namespace,), steps, "PodSecurity", {"edits": (new,)}
+            workload_pods_pass_admission,
+            (namespace,),
+            steps,
+            Reason.POD_SECURITY,
+            {"edits": (new,)},
         )
     is_idle = getattr(owner.spec, "suspend", False) or getattr(owner.spec, "replicas", 1) == 0
     is_live = any(getattr(owner.status, name, 0) for name in ("ready_replicas", "number_ready"))

@@ -29,8 +29,12 @@ from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.machines.behaviour import Behaviour
 
-PORT_CLASH = FindingType("container-port-conflict", "Two containers of a pod use the same port")
-HOST_PORT_CLASH = FindingType("host-port-conflict", "Two workloads need the same host port")
+PORT_CLASH = FindingType(
+    "container-port-conflict", "Two containers of a pod use the same port", is_blocking=True
+)
+HOST_PORT_CLASH = FindingType(
+    "host-port-conflict", "Two workloads need the same host port", is_blocking=True
+)
 
 Port = tuple[int, str]
 """A port number and its protocol."""
@@ -134,7 +138,7 @@ def _report(
     is_server = workload.spec.restart_policy == "Always"
     effect = "the one that starts second exits with 'address already in use'"
     return ManifestFinding(
-        PORT_CLASH.id,
+        PORT_CLASH,
         (
             f"containers {first.name} and {second.name} of {workload.title} share a network "
             f"namespace and both {'use' if is_certain else 'declare'} port {port}: "
@@ -144,6 +148,7 @@ def _report(
         + ("" if is_certain else ", or declare the port only where it is served"),
         Severity.WRONG if is_certain else Severity.WARNING,
         about=kind_and_key_of(workload.template_of),
+        subject=f"port {port}",
         field_path=f"{path}.ports",
         experiment=Experiment(
             healthy_container_does_not_restart_loop, (owner,), fair_rounds(3), "", settings
@@ -187,7 +192,7 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
         if not is_certain and (node_terms_of(daemon.spec) or _exclude(daemon.spec, other.spec)):
             continue
         yield ManifestFinding(
-            HOST_PORT_CLASH.id,
+            HOST_PORT_CLASH,
             (
                 f"{daemon.title} and {other.title} both need host port {shared[0]}: "
                 f"{'' if is_certain else 'on a node that both select, '}one of their pods stays "
@@ -195,6 +200,8 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
             ),
             "change one of the ports, or give the two workloads separate nodes",
             Severity.WRONG if is_certain else Severity.WARNING,
+            subject=f"port {shared[0]}",
+            mentions=(daemon.kind_and_key,),
             about=kind_and_key_of(other.template_of),
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled, (daemon.template_of, other.template_of)

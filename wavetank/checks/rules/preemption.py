@@ -75,7 +75,7 @@ def _suspect(workload: Workload, servers: Sequence[Workload]) -> ManifestFinding
         job = Job(ObjectMeta(workload.name, workload.namespace), spec)
         action, subject, settings = Apply(kind_and_key_of(job)), "a run", {"edits": (job,)}
     return ManifestFinding(
-        PREEMPTION.id,
+        PREEMPTION,
         (f"{subject} of {workload.title} fits on no node, and preempts lower-priority pods",),
         AVOID_PREEMPTION,
         Severity.WARNING,

@@ -9,9 +9,12 @@ from typing import Any
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rollouts import services_of
+from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.scripted_pods import annotations_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.calls import mounted_files
 from wavetank.inventory.container_settings import command_line_of, environment_of, image_name_of
 from wavetank.inventory.workloads import Workload, kind_and_key_of, workloads_of
@@ -22,7 +25,7 @@ from wavetank.model.cluster.containers import PODS_NEEDED
 from wavetank.model.frozen_map import FrozenMap
 
 QUORUM_DEADLOCK = FindingType(
-    "quorum-never-forms", "StatefulSet waits for a quorum that cannot form"
+    "quorum-never-forms", "StatefulSet waits for a quorum that cannot form", is_blocking=True
 )
 
 QUORUM = "wavetank.dev/quorum"
@@ -137,32 +140,33 @@ def _suspect(
     )
     if owner.spec.pod_management_policy == "OrderedReady":
         yield ManifestFinding(
-            QUORUM_DEADLOCK.id,
+            QUORUM_DEADLOCK,
             (f"{needs} OrderedReady starts no second pod until the first is ready",),
             "set podManagementPolicy: Parallel" + (publish and f", and {publish}"),
             Severity.WRONG if is_declared else Severity.WARNING,
             about=kind_and_key_of(owner),
             field_path="spec.podManagementPolicy",
             experiment=Experiment(
-                workload_pods_are_created_and_scheduled, (owner,), (), "not ready", settings
+                workload_pods_are_created_and_scheduled, (owner,), (), Reason.NOT_READY, settings
             ),
         )
     elif is_hidden:
         yield ManifestFinding(
-            QUORUM_DEADLOCK.id,
+            QUORUM_DEADLOCK,
             (
                 f"{needs} Service {headless[0].metadata.name} has DNS records only for ready pods: "
                 "members that find each other by name never become ready",
             ),
             publish,
             Severity.WRONG if is_declared else Severity.WARNING,
+            mentions=(workload.kind_and_key,),
             about=kind_and_key_of(headless[0]),
             field_path="spec.publishNotReadyAddresses",
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled,
                 (owner, *headless),
                 (),
-                "not ready",
+                Reason.NOT_READY,
                 settings,
             ),
         )

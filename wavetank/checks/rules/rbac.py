@@ -12,7 +12,7 @@ from difflib import get_close_matches
 
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.near_grants import find_near_grant
+from wavetank.checks.rules.near_grants import find_near_grant
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.calls import pod_spec_path
 from wavetank.inventory.permissions import (
@@ -33,10 +33,18 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.rbac import Access, namespace_of_subject, role_ref
 from wavetank.support.errors import did_you_mean
 
-MISSING_ROLE = FindingType("rbac-missing-role", "Binding refers to a missing role")
-MISSING_ACCOUNT = FindingType("rbac-missing-account", "Binding refers to a missing ServiceAccount")
-UNUSED_ACCOUNT = FindingType("rbac-account-unused", "Workload does not use its ServiceAccount")
-MISSING_PERMISSION = FindingType("rbac-missing-permission", "ServiceAccount lacks a permission")
+MISSING_ROLE = FindingType(
+    "rbac-missing-role", "Binding refers to a missing role", is_blocking=True
+)
+MISSING_ACCOUNT = FindingType(
+    "rbac-missing-account", "Binding refers to a missing ServiceAccount", is_blocking=True
+)
+UNUSED_ACCOUNT = FindingType(
+    "rbac-account-unused", "Workload does not use its ServiceAccount", is_blocking=True
+)
+MISSING_PERMISSION = FindingType(
+    "rbac-missing-permission", "ServiceAccount lacks a permission", is_blocking=True
+)
 
 PLATFORM_ROLES = ("system:", "eks:", "gce:", "psp:", "cluster-monitoring-", "cluster-reader")
 """Name prefixes of the roles that distributions of Kubernetes add."""
@@ -74,11 +82,14 @@ def check_role_references(manifests: Manifests) -> Iterator[ManifestFinding]:
             hint = f"; the manifests have {kind_and_key_of(same_name)}"
             advice = "correct roleRef.kind, or put the Role and its RoleBinding in one namespace"
         yield ManifestFinding(
-            MISSING_ROLE.id,
+            MISSING_ROLE,
             (f"{_title(binding)} grants nothing: {kind} {name} is not in the manifests{hint}",),
             advice,
             Severity.WARNING,
             about=kind_and_key_of(binding),
+            missing=f"{kind} {binding.metadata.namespace}/{name}"
+            if kind == "Role"
+            else f"{kind} {name}",
             field_path="roleRef",
         )
 
@@ -117,11 +128,12 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
             else:
                 continue
             yield ManifestFinding(
-                MISSING_ACCOUNT.id,
+                MISSING_ACCOUNT,
                 (f"{_title(binding)} grants its role to ServiceAccount {namespace}/{name}{hint}",),
                 advice,
                 severity,
                 about=kind_and_key_of(binding),
+                missing=f"ServiceAccount {namespace}/{name}",
                 field_path=f"subjects[{number}]",
             )
 
@@ -152,7 +164,7 @@ def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
         name = next((name for name in names if (each.namespace, name) in idle), None)
         if name and account_name_of(each) == "default" and _has_token(manifests, each):
             yield ManifestFinding(
-                UNUSED_ACCOUNT.id,
+                UNUSED_ACCOUNT,
                 (
                     f"{each.title} runs as the default ServiceAccount, so it does not get the "
                     f"roles of ServiceAccount {name}, which no pod uses",
@@ -194,7 +206,7 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
                 problems[line] = fix
         if problems:
             yield ManifestFinding(
-                MISSING_PERMISSION.id,
+                MISSING_PERMISSION,
                 tuple(problems),
                 "; ".join(dict.fromkeys(problems.values())),
                 severity,

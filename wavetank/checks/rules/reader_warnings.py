@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from attrs import evolve
@@ -19,7 +20,7 @@ FIXES = {
     UNCHECKED_PATTERN.id: "check the value with kubectl apply --dry-run=server",
     ASSUMED_GATE.id: "enable the feature gate in the cluster, or remove the field",
 }
-"""The fixes of the warnings whose message does not end with one."""
+"""The fixes of the warnings that have none of their own."""
 
 
 def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -34,17 +35,16 @@ def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
     for place, title in titled:
         documents.setdefault((place.file, place.document), []).append((place, title))
     for warning in dict.fromkeys(manifests.warnings):
-        place, problem, fix = warning.place, warning.message, FIXES.get(warning.id)
-        if fix is None:
-            problem, _, fix = problem.rpartition("; ")
+        place = warning.place
         neighbours = documents.get((place.file, place.document), ())
         above = (each for each in neighbours if each[0].line <= place.line)
         owner, title = max(above, key=lambda each: each[0].line, default=(place, ""))
         yield ManifestFinding(
             warning.id,
-            (": ".join(filter(None, (title, place.path, problem))),),
-            "remove one of the two fields" if fix == "remove one" else fix,
+            (": ".join(filter(None, (title, place.path, warning.message))),),
+            warning.fix or FIXES.get(warning.id, ""),
             Severity.NOTE if warning.id == UNCHECKED_PATTERN.id else Severity.WARNING,
+            subject=re.sub(r"\[\d+]", "", place.path),
             about=title,
             place=evolve(place, template=owner.template),
         )

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from wavetank.checks.cluster_health import workload_of
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules.cluster_health import workload_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.calls import pod_spec_path
@@ -31,7 +31,7 @@ from wavetank.model.api.pod import READY, Pod
 from wavetank.model.apiserver.rbac import Access
 from wavetank.model.kubelet.reporting import gates_of
 
-GATE_CLOSED = FindingType("readiness-gate-closed", "Readiness gate never opens")
+GATE_CLOSED = FindingType("readiness-gate-closed", "Readiness gate never opens", is_blocking=True)
 
 KUBELET_CONDITIONS = ("PodScheduled", "Initialized", "PodReadyToStartContainers", "ContainersReady")
 WELL_KNOWN_GATES = (
@@ -82,11 +82,12 @@ def _report_dumped(
     pods = f"{len(closed)} of {format_count(total, 'pod')} of {name}"
     owner = closed[0] if workload is None else workload.template_of
     return ManifestFinding(
-        GATE_CLOSED.id,
+        GATE_CLOSED,
         (f"readiness gate {gate} keeps {pods} from being ready: {why}",),
         ADVICE if state is None else "resolve what the condition reports, or remove the gate",
         Severity.WRONG if is_certain else Severity.WARNING,
         about=kind_and_key_of(owner),
+        subject=gate,
         experiment=None if workload is None else _experiment(workload, gate),
         field_path="" if workload is None else f"{pod_spec_path(workload)}.readinessGates",
     )
@@ -117,11 +118,12 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
             path = f"{pod_spec_path(workload)}.readinessGates[{number}]"
             if unbound := _why_not_registered(manifests, workload, gate):
                 yield ManifestFinding(
-                    GATE_CLOSED.id,
+                    GATE_CLOSED,
                     (f"readiness gate {gate} keeps {workload.title} unready: {unbound[0]}",),
                     unbound[1],
                     Severity.WARNING,
                     about=kind_and_key_of(owner),
+                    subject=gate,
                     experiment=_experiment(workload, gate),
                     field_path=path,
                 )
@@ -131,7 +133,7 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
                 continue
             why = "nothing in the manifests may write pods/status to set that condition"
             yield ManifestFinding(
-                GATE_CLOSED.id,
+                GATE_CLOSED,
                 (
                     f"the pods of {workload.title} are not ready until their readiness gate {gate} "
                     f"is True, and {'that is their own readiness' if gate == READY else why}",
@@ -139,6 +141,7 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
                 ADVICE,
                 Severity.WRONG if gate == READY else Severity.WARNING,
                 about=kind_and_key_of(owner),
+                subject=gate,
                 experiment=_experiment(workload, gate),
                 field_path=path,
             )

@@ -24,7 +24,10 @@ from wavetank.checks.call_graph import (
 )
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.ports import lists_port
+from wavetank.checks.rules.ports import lists_port
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.calls import Call, all_calls, pod_spec_path, template_pod
 from wavetank.inventory.container_settings import image_name_of, is_database
 from wavetank.inventory.workloads import all_pod_sources, selected_workloads
@@ -36,19 +39,27 @@ from wavetank.model.same import once
 from wavetank.model.services.cluster_dns import ZONE
 from wavetank.model.services.resolver import DOMAIN, why_not_cluster_dns
 
-MISSING = FindingType("called-service-missing", "Workload calls a Service that does not exist")
+MISSING = FindingType(
+    "called-service-missing", "Workload calls a Service that does not exist", is_blocking=True
+)
 EXTERNAL = FindingType("called-service-external", "Called Service is not in the manifests")
-WRONG_PORT = FindingType("called-port-missing", "Workload calls a port that the Service lacks")
-NO_PODS = FindingType("called-service-scaled-to-zero", "Called Service has no pods")
-NO_DNS = FindingType("dns-policy-hides-services", "Pod cannot resolve Service names")
+WRONG_PORT = FindingType(
+    "called-port-missing", "Workload calls a port that the Service lacks", is_blocking=True
+)
+NO_PODS = FindingType(
+    "called-service-scaled-to-zero", "Called Service has no pods", is_blocking=True
+)
+NO_DNS = FindingType(
+    "dns-policy-hides-services", "Pod cannot resolve Service names", is_blocking=True
+)
 
-UNRESOLVED = "does not resolve"
+UNRESOLVED = Reason.UNRESOLVED
 
 
 def check_service_calls(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each address that cannot be resolved or has no such port."""
     return merge_alike(
-        (call.caller.title if finding.name == NO_DNS.id else call.address.host, finding)
+        (call.caller.title if finding.is_a(NO_DNS) else call.address.host, finding)
         for call in all_calls(manifests)
         for finding in _check_call(manifests, call)
     )
@@ -69,7 +80,7 @@ def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
             why, fix = f"cannot resolve it: {why}", f"set dnsPolicy: {policy}"
             is_certain = call.blocks or _cannot_resolve(call)
             finding = report_call(manifests, call, NO_DNS, why, fix, is_certain, UNRESOLVED)
-            yield evolve(finding, field_path=f"{pod_spec_path(call.caller)}.dnsPolicy")
+            yield evolve(finding, subject="", field_path=f"{pod_spec_path(call.caller)}.dnsPolicy")
     elif service.spec.type == "ExternalName":
         alias = str(service.spec.rest.get("externalName", "")).rstrip(".")
         where = f"{call.where}, through ExternalName Service {key_of(service)}"
@@ -84,7 +95,7 @@ def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
         is_idle = all(not w.replicas and not w.scaled_by and w.kind != "DaemonSet" for w in serving)
         if serving and is_idle and not call.in_file and not manifests.may_make_more_pods:
             why, fix = f"{serving[0].title} has 0 replicas", f"scale up {serving[0].title}"
-            yield report_call(manifests, call, NO_PODS, why, fix, False, "no endpoints")
+            yield report_call(manifests, call, NO_PODS, why, fix, False, Reason.NO_ENDPOINTS)
 
 
 def _cannot_resolve(call: Call) -> bool:
@@ -133,7 +144,7 @@ def _check_port(manifests: Manifests, call: Call, service: Service) -> Iterator[
         why += f"; {number} is its targetPort" * bool(meant)
         why += f"; {number} is the default of the URL or client" * call.address.is_implied
         fix = f"call port {(meant or [ports[0].port])[0]}, or add port {number} to the Service"
-        yield report_call(manifests, call, WRONG_PORT, why, fix, is_certain, "has no port")
+        yield report_call(manifests, call, WRONG_PORT, why, fix, is_certain, Reason.NO_PORT)
 
 
 def _check_pod_name(
@@ -181,9 +192,16 @@ def _intended_service(manifests: Manifests, call: Call) -> tuple[str, str] | Non
 
 def _check_missing(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
     intended = _intended_service(manifests, call)
-    if intended is None:
-        return
-    space, name = intended
+    if intended is not None:
+        missing = f"Service {'/'.join(intended)}"
+        yield from (
+            evolve(e, missing=missing) for e in _explain_missing(manifests, call, *intended)
+        )
+
+
+def _explain_missing(
+    manifests: Manifests, call: Call, space: str, name: str
+) -> Iterator[ManifestFinding]:
     why = f"there is no Service {name} in namespace {space}"
     workloads = [each for each in all_pod_sources(manifests) if each.namespace == space]
     near = _find_meant(manifests, call, space, name)

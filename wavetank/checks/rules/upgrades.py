@@ -13,11 +13,13 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
 
-REJECTED = FindingType("upgrade-rejected", "Upgrade is rejected")
-HOOK_STUCK = FindingType("upgrade-hook-stuck", "Pre-upgrade hook never completes")
-STALLS = FindingType("upgrade-stalls", "Rollout stalls during the upgrade")
-OUTAGE = FindingType("upgrade-outage", "Upgrade causes an outage")
-REMOVED_IN_USE = FindingType("upgrade-removes-used-object", "Upgrade deletes an object in use")
+REJECTED = FindingType("upgrade-rejected", "Upgrade is rejected", is_blocking=True)
+HOOK_STUCK = FindingType("upgrade-hook-stuck", "Pre-upgrade hook never completes", is_blocking=True)
+STALLS = FindingType("upgrade-stalls", "Rollout stalls during the upgrade", is_blocking=True)
+OUTAGE = FindingType("upgrade-outage", "Upgrade causes an outage", is_blocking=True)
+REMOVED_IN_USE = FindingType(
+    "upgrade-removes-used-object", "Upgrade deletes an object in use", is_blocking=True
+)
 DATA_LOST = FindingType("upgrade-loses-data", "Upgrade leaves stored data behind")
 PERMISSIONS_LOST = FindingType("upgrade-removes-permissions", "Upgrade removes a role in use")
 REPLICAS_RESET = FindingType("upgrade-resets-replicas", "Upgrade scales a workload to one pod")
@@ -69,10 +71,11 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
             for path, labels in fields.items() if title not in stand_ins else ():
                 if keys := _version_labels(labels, obj.metadata.name):
                     yield ManifestFinding(
-                        VERSION_LABEL.id,
+                        VERSION_LABEL,
                         (f"{title} has {' and '.join(keys)} in {path}: {effect}",),
                         "use only labels that are the same in every version there",
                         Severity.WARNING,
+                        subject=path,
                         about=title,
                         field_path=f"{path}.{keys[0]}",
                     )

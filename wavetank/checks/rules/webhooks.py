@@ -44,8 +44,13 @@ from wavetank.model.services.policy import NAME_LABEL
 from wavetank.model.world import Action
 from wavetank.support.errors import did_you_mean
 
-NO_BACKEND = FindingType("webhook-no-backend", "Webhook fails closed and has no backend")
-DEADLOCK = "a webhook keeps its own pods out"
+DEADLOCK = FindingType(
+    "webhook-deadlock", "Admission webhook blocks its own pods", "a webhook keeps its own pods out"
+)
+
+NO_BACKEND = FindingType(
+    "webhook-no-backend", "Webhook fails closed and has no backend", is_blocking=True
+)
 
 
 class _Webhook(NamedTuple):
@@ -138,7 +143,7 @@ def check_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
         is_error = is_certain or (blocked and is_own_namespace and first.service is None)
         yield ManifestFinding(
-            NO_BACKEND.id,
+            NO_BACKEND,
             (
                 f"webhook {first.name} has failurePolicy: Fail and calls Service "
                 f"{first.service_key}, {why}",
@@ -149,6 +154,8 @@ def check_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
             f"{advice}; or delete the webhook, or set failurePolicy: Ignore",
             Severity.WRONG if is_error else Severity.WARNING,
             about=kind_and_key_of(first.configuration),
+            subject=f"Service {first.service_key}",
+            missing="" if first.service else f"Service {first.service_key}",
             experiment=_experiment([first], loses_pods=False),
             field_path=f"webhooks[{first.position}].clientConfig.service",
         )
@@ -360,6 +367,6 @@ def suspect_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
 
 
-FINDING_TYPES = (NO_BACKEND,)
+FINDING_TYPES = (NO_BACKEND, DEADLOCK)
 STATIC_CHECKS = (check_backends,)
 CONFIRMED_CHECKS = (suspect_deadlocks, suspect_lease_deadlocks)

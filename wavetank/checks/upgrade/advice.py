@@ -25,6 +25,10 @@ from wavetank.checks.upgrade.plan import (
     is_in_release,
     release_of,
 )
+from wavetank.invariants.statements import (
+    Reason,
+    facts_of,
+)
 from wavetank.inventory.installation import HELM_HOOK
 from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.manifests.adapters.gateway_api import ROUTES, service_backends
@@ -82,13 +86,11 @@ _REMOVAL_EFFECTS = {
 
 def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> ManifestFinding:
     """Return the finding for a rejected request, with the field that has changed."""
-    entry, path, severity = (
-        change.entry,
-        evidence.partition("rejected: ")[2].partition(":")[0],
-        Severity.WRONG,
-    )
+    entry, facts, severity = change.entry, facts_of(evidence), Severity.WRONG
+    path = next((each.field for each in getattr(facts.details, "causes", ())), "")
+    is_quota = Reason.QUOTA in facts.reasons
     story = [f"{upgrade.command} fails: {evidence}"]
-    fix = "raise the quota" if "quota" in evidence else "change the object so that it is admitted"
+    fix = "raise the quota" if is_quota else "change the object so that it is admitted"
     if change.old is not None:
         old, new = encode_object(change.old.obj), encode_object(entry.obj)
         paths = [path]
@@ -107,7 +109,7 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
             story.append(
                 "this is accepted only if the claim already has that class, as the default"
             )
-        if "quota" not in evidence:
+        if not is_quota:
             field = re.sub(r"\[\d+]", "[]", path)
             fix = next(
                 f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and field.startswith(at)
@@ -118,7 +120,8 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
         fix,
         severity,
         about=entry.name,
-        field_path="" if " " in path else path,
+        field_path=path,
+        subject=re.sub(r"\[\d+]", "", path),
     )
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
@@ -16,9 +15,13 @@ from wavetank.checks.upgrade.cluster import UpgradeCluster, build_cluster
 from wavetank.checks.upgrade.plan import Change, Upgrade, entries_of
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX
-from wavetank.invariants.operations.upgrades import STALLS_SUFFIX
+from wavetank.invariants.statements import (
+    Reason,
+    facts_of,
+    reasons_in,
+)
 from wavetank.inventory.workloads import pod_of
+from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.world import Action
@@ -61,23 +64,9 @@ def without_settled(upgrade: Upgrade, findings: Sequence[ManifestFinding]) -> li
     Either the object remains in the cluster, or its absence is reported as an error.
     """
     known = upgrade.running.keys() - entries_of(upgrade.new).keys() - upgrade.deleted.keys()
-    known |= {each.about for each in findings if each.name == types.REMOVED_IN_USE.id}
-    stalled = {each.about for each in findings if each.name == types.STALLS.id}
-
-    def is_settled(finding: ManifestFinding) -> bool:
-        text, space = " ".join(finding.story), finding.about.partition(" ")[2].partition("/")[0]
-        names = (
-            name
-            for kind, key in _MENTION.findall(text)
-            for name in (f"{kind} {key}", f"{kind} {space}/{key}")
-        )
-        is_known = finding.about in stalled or not known.isdisjoint(names)
-        return "not in the manifests" in text and is_known
-
-    return [each for each in findings if not is_settled(each)]
-
-
-_MENTION = re.compile(r"\b(?=([A-Z][A-Za-z]+) ([a-z0-9](?:[\w./-]*\w)?))")
+    known |= {each.about for each in findings if each.is_a(types.REMOVED_IN_USE)}
+    stalled = {each.about for each in findings if each.is_a(types.STALLS)}
+    return [e for e in findings if not (e.missing and (e.missing in known or e.about in stalled))]
 
 
 class _Simulation:
@@ -156,7 +145,7 @@ class _Simulation:
         for change, run in self._violations(
             "upgrade_keeps_service_port_backed_by_ready_pod", edits
         ):
-            is_port = "targetPort" in run.findings[0].evidence[0]
+            is_port = Reason.NO_PORT in reasons_in(run.findings[0].evidence[:1])
             lost.add(change.entry.name)
             yield _shown(
                 run,
@@ -181,9 +170,9 @@ class _Simulation:
         turn = [CatchUp(name) for name in run.world.names if name not in kubelets]
         if not run.follow((*actions, *turn * CONTROLLER_TURNS)):
             return
-        first, last = run.findings[0].evidence[:2]
-        service, key = " ".join(first.split()[:2]), change.entry.name.split()[1]
-        if service not in lost and last.startswith(f"pod {key}"):
+        first, last = map(facts_of, run.findings[0].evidence[:2])
+        service = first.about
+        if service not in lost and last.objects[0].startswith(f"Pod {key_of(change.entry.obj)}"):
             lost.add(service)
             yield _shown(
                 run,
@@ -210,35 +199,42 @@ class _Simulation:
         if not run.settle():
             return
         for name, lines in _stalls(run.findings[0].evidence).items():
-            why = " ".join(lines[2:])
-            about_nodes = "cannot be scheduled" in why and "does not exist" not in why
+            why = reasons_in(lines)
+            about_nodes = Reason.UNSCHEDULABLE in why and Reason.CLAIM_MISSING not in why
             is_unsure = about_nodes and not self.cluster.has_nodes
             if name not in self.stuck and not is_unsure and not _is_reported(name, reported):
-                fix = next(fix for word, fix in _STALL_FIXES if word in why)
+                fix = next((fix for reason, fix in _STALL_FIXES if reason in why), _REPLAY)
                 found = _shown(run, types.STALLS.id, name, "", fix)
                 yield evolve(
-                    found, story=(f"{lines[0]} in the upgrade", *lines[1:]), about_nodes=about_nodes
+                    found,
+                    story=(f"{lines[0]} in the upgrade", *lines[1:]),
+                    about_nodes=about_nodes,
+                    reasons=why,
                 )
 
 
 _STALL_FIXES = (
-    ("exceeded quota", "raise the quota for old and new pods together, or set maxUnavailable: 1"),
-    ("not found", "add the missing object to the manifests, or create it before the upgrade"),
-    (REJECTION_PREFIX, "change the pod template so that the API server admits its pods"),
-    ("affinity", "add a node, set maxUnavailable: 1, or limit the term with matchLabelKeys"),
-    ("not attached", "use strategy Recreate, so that the old pod releases the volume first"),
-    ("PersistentVolumeClaim", "add the claim, or a volume or StorageClass that it can use"),
-    ("cannot be scheduled", "add capacity for old and new pods together, or set maxUnavailable: 1"),
-    ("", "replay the trace to see what the new pods are waiting for"),
+    (Reason.QUOTA, "raise the quota for old and new pods together, or set maxUnavailable: 1"),
+    (
+        Reason.CONFIG_MISSING,
+        "add the missing object to the manifests, or create it before the upgrade",
+    ),
+    (Reason.REJECTED, "change the pod template so that the API server admits its pods"),
+    (Reason.AFFINITY, "add a node, set maxUnavailable: 1, or limit the term with matchLabelKeys"),
+    (Reason.NOT_ATTACHED, "use strategy Recreate, so that the old pod releases the volume first"),
+    (Reason.CLAIM_UNBOUND, "add a volume or a StorageClass that the claim can use"),
+    (Reason.CLAIM_MISSING, "add the claim"),
+    (Reason.UNSCHEDULABLE, "add capacity for old and new pods together, or set maxUnavailable: 1"),
 )
-"""The fix for a stalled rollout, by the first of these phrases in its cause."""
+"""The fix for a stalled rollout, by the first of these reasons that applies."""
+
+_REPLAY = "replay the trace to see what the new pods are waiting for"
 
 
 def _is_reported(name: str, reported: Sequence[ManifestFinding]) -> bool:
     """Return whether the new manifests alone already explain why the workload lacks pods."""
-    title = re.compile(re.escape(name).replace("default/", "(default/)?") + r"(?![\w-])")
     return any(
-        title.search(" ".join((each.about, *each.story)))
+        name in (each.about, *each.mentions)
         for each in reported
         if each.type.id in _EXPLAINS_STALL
         or (each.weight is Severity.WRONG and not each.type.id.startswith(("pdb-", "hpa-")))
@@ -253,8 +249,8 @@ def _stalls(evidence: Sequence[str]) -> dict[str, list[str]]:
     found: dict[str, list[str]] = {}
     lines: list[str] = []
     for line in evidence:
-        if line.endswith(STALLS_SUFFIX):
-            lines = found[line.removesuffix(f" {STALLS_SUFFIX}")] = []
+        if name := facts_of(line).about:
+            lines = found[name] = []
         lines.append(line)
     return found
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of
 from wavetank.invariants.operations.object_intent import (
@@ -13,6 +14,9 @@ from wavetank.invariants.operations.object_intent import (
     workload_pods_are_created_and_scheduled,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
     Workload,
@@ -34,9 +38,26 @@ from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.same import once
 from wavetank.model.world import Action
 
-NO_VOLUME = "a claim never gets a volume"
+NO_VOLUME = FindingType(
+    "pvc-unbound",
+    "PersistentVolumeClaim never binds",
+    "a claim never gets a volume",
+    is_blocking=True,
+)
+SHARED_VOLUME = FindingType(
+    "pvc-shared-across-nodes",
+    "Pods share a single-node volume",
+    "pods share a volume of one node",
+    is_blocking=True,
+)
+VOLUME_BLOCKS_ROLLOUT = FindingType(
+    "rollout-blocked-by-volume",
+    "Rollout is blocked by an attached volume",
+    "a rollout waits for a volume",
+    is_blocking=True,
+)
+
 ADD_CLASS_OR_VOLUME = "use a StorageClass with a provisioner, or add a matching PersistentVolume"
-SHARED_VOLUME = "pods share a volume of one node"
 
 SINGLE_NODE_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 """The access modes that tie all pods of a claim to one node."""
@@ -129,7 +150,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         steps = Strategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
         if steps.max_unavailable == 0:
             yield ManifestFinding(
-                "a rollout waits for a volume",
+                VOLUME_BLOCKS_ROLLOUT,
                 (
                     f"the pods of {workload.title} share PersistentVolumeClaim {name}, which "
                     "attaches to one node at a time: a new pod on another node waits for the old "
@@ -216,7 +237,7 @@ def _second_pod_experiment(
         workload_pods_are_created_and_scheduled,
         (DEFAULT_STORAGE_CLASS, *fresh, owner),
         steps,
-        "not attached",
+        Reason.NOT_ATTACHED,
     )
 
 
@@ -226,3 +247,7 @@ def claim_names(workload: Workload) -> Iterator[str]:
         claim = volume.get("persistentVolumeClaim") or {}
         if claim.get("claimName"):
             yield claim["claimName"]
+
+
+FINDING_TYPES = (NO_VOLUME, SHARED_VOLUME, VOLUME_BLOCKS_ROLLOUT)
+STATIC_CHECKS = (check_claims,)

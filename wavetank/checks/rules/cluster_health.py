@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.failing_containers import (
@@ -20,6 +21,14 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 
+CONTAINERS_FAILING = FindingType(
+    "containers-failing", "Containers are not running", "containers do not run", is_blocking=True
+)
+NODE_UNHEALTHY = FindingType("node-unhealthy", "Node is unhealthy", "a node is not well")
+DELETION_STUCK = FindingType(
+    "deletion-stuck", "Finalizer blocks deletion", "a deletion does not end"
+)
+
 OUT_OF_MEMORY_ADVICE = "raise the memory limit, or reduce the container's memory usage"
 
 
@@ -28,9 +37,6 @@ def check_cluster_health(manifests: Manifests) -> Iterator[ManifestFinding]:
     yield from _check_containers(manifests)
     yield from _check_nodes(manifests)
     yield from _check_deletions(manifests)
-
-
-CONTAINERS_FAILING = "containers do not run"
 
 
 def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -48,6 +54,7 @@ def _check_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
             CONTAINERS_FAILING,
             (f"container {name} of {of}: {why}{again}{last}",),
             OUT_OF_MEMORY_ADVICE if worst.last == "OOMKilled" else ADVICE_BY_REASON[why],
+            subject=name,
             about=kind_and_key_of(worst.pod),
         )
 
@@ -75,11 +82,12 @@ def _check_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 what = "is not ready" if condition.type == "Ready" else f"has {condition.type}"
                 message = condition.message
                 yield ManifestFinding(
-                    "a node is not well",
+                    NODE_UNHEALTHY,
                     (f"Node {node.metadata.name} {what}" + (f": {message}" if message else ""),),
                     "inspect it with kubectl describe node; the simulation assumes that it is "
                     "healthy",
                     Severity.WARNING,
+                    subject=condition.type,
                     about=kind_and_key_of(node),
                 )
 
@@ -89,7 +97,7 @@ def _check_deletions(manifests: Manifests) -> Iterator[ManifestFinding]:
         if is_deleting(obj) and obj.metadata.finalizers:
             names = " and ".join(obj.metadata.finalizers)
             yield ManifestFinding(
-                "a deletion does not end",
+                DELETION_STUCK,
                 (
                     f"{kind_and_key_of(obj)} is stuck in Terminating, blocked by "
                     f"{('finalizers' if len(obj.metadata.finalizers) > 1 else 'finalizer')} "
@@ -99,3 +107,7 @@ def _check_deletions(manifests: Manifests) -> Iterator[ManifestFinding]:
                 Severity.WARNING,
                 about=kind_and_key_of(obj),
             )
+
+
+FINDING_TYPES = (CONTAINERS_FAILING, NODE_UNHEALTHY, DELETION_STUCK)
+STATIC_CHECKS = (check_cluster_health,)

@@ -5,13 +5,26 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.experiment import Experiment
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.ports import lists_port, service_request_experiment
+from wavetank.checks.rules.ports import lists_port, service_request_experiment
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import workload_selector_matches_no_extra_pods
 from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads, workloads_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import LabelSelector
+
+SELECTOR_OVERLAP = FindingType(
+    "selector-overlap",
+    "Workload selects another workload's pods",
+    "a workload selects the pods of another",
+)
+WRONG_PODS = FindingType(
+    "service-selects-wrong-pods",
+    "Service selects pods without its targetPort",
+    "a service sends requests to pods that do not listen",
+    is_blocking=True,
+)
 
 
 def check_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -35,7 +48,7 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
         is_harmless = not owner.scaled_by and all(w.kind in ("Job", "CronJob") for w in others)
         if others:
             yield ManifestFinding(
-                "a workload selects the pods of another",
+                SELECTOR_OVERLAP,
                 (
                     f"{owner.title} also selects the pods of {others[0].title}: "
                     "HorizontalPodAutoscalers and PodDisruptionBudgets that use its selector "
@@ -64,7 +77,7 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
             without_port = [each for each in reached if not lists_port(each, target)]
             if with_port and without_port and isinstance(target, int):
                 yield ManifestFinding(
-                    "a service sends requests to pods that do not listen",
+                    WRONG_PODS,
                     (
                         f"{format_object_name('Service', meta.namespace, meta.name)} selects the "
                         f"pods of both {with_port[0].title} and {without_port[0].title}, but the "
@@ -72,9 +85,14 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                     ),
                     "add a label to the selector that only the pods with the port have",
                     Severity.WARNING,
+                    subject=without_port[0].kind_and_key,
                     about=kind_and_key_of(service),
                     experiment=service_request_experiment(
                         service, port, with_port[0], without_port[0]
                     ),
                 )
                 break
+
+
+FINDING_TYPES = (SELECTOR_OVERLAP, WRONG_PODS)
+STATIC_CHECKS = (check_selectors,)

@@ -8,16 +8,18 @@ from copy import copy
 
 from attrs import evolve
 
-from wavetank.checks.dependencies import workloads_without_claims
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.operation_findings import UNPLACEABLE
 from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, find_placement
-from wavetank.checks.rollouts import check_rollouts
 from wavetank.checks.rules.affinity_terms import UNSATISFIABLE, check_affinity_terms
+from wavetank.checks.rules.dependencies import workloads_without_claims
+from wavetank.checks.rules.operations import UNPLACEABLE
 from wavetank.checks.rules.port_clashes import check_host_ports
 from wavetank.checks.rules.preemption import AVOID_PREEMPTION, PREEMPTION
+from wavetank.checks.rules.rollouts import check_rollouts
+from wavetank.checks.shortages import is_about_capacity, restate_reasons
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.invariants.feasibility import (
     FeasibilityResult,
@@ -33,12 +35,20 @@ from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.invariants.feasibility.problem import spreads_of
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    facts_of,
+)
 from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.cluster.config import KubeConfig
 
+PLACEMENT_UNDECIDED = FindingType(
+    "placement-undecided", "Scheduling is undecided", "placement is undecided"
+)
+
 RELAX_CONSTRAINTS = "run fewer or smaller pods, add a suitable node, or relax the rule named above"
+REDUCE_DEMAND = "run fewer pods, lower their requests, or add a node that has what they need"
 HONOR_TAINTS = (
     "set nodeTaintsPolicy: Honor on the topology spread constraint, so that tainted and cordoned "
     "nodes do not count as empty domains"
@@ -61,7 +71,7 @@ def check_placement(
         yield from _report_infeasible(wanted, answer, left)
     elif isinstance(answer, Undecided):
         yield ManifestFinding(
-            "placement is undecided",
+            PLACEMENT_UNDECIDED,
             (answer.why,),
             "run `wavetank feasible` with a longer --timeout",
             Severity.UNDECIDED,
@@ -82,7 +92,7 @@ def _without_blocked_workloads(manifests: Manifests) -> Manifests:
     """Drop the workloads that another finding shows to be unschedulable on any nodes."""
     blocked = {
         *workloads_without_claims(manifests),
-        *(each.about for each in check_affinity_terms(manifests) if each.name == UNSATISFIABLE.id),
+        *(each.about for each in check_affinity_terms(manifests) if each.is_a(UNSATISFIABLE)),
         *(each.about for each in check_host_ports(manifests)),
     }
     if not blocked:
@@ -120,7 +130,7 @@ def _report_preemption(
     objects = {each.title: kind_and_key_of(each.template_of) for each in all_pod_sources(manifests)}
     for title, victims in by_preemptor.items():
         yield ManifestFinding(
-            PREEMPTION.id,
+            PREEMPTION,
             (
                 f"the pods of {title} fit only by preempting "
                 f"{format_count(len(victims), 'running pod')}, such as {format_names(victims)}",
@@ -157,11 +167,22 @@ def _honouring_taints(group: PodGroup) -> PodGroup:
 def _report_infeasible(
     wanted: PodDemand, answer: Infeasible, left: TimeLeft
 ) -> Iterator[ManifestFinding]:
-    suggestion = RELAX_CONSTRAINTS
-    groups = wanted.problem.groups
+    suggestion, groups = RELAX_CONSTRAINTS, wanted.problem.groups
+    names = {each.title: each.kind_and_key for each in all_pod_sources(wanted.manifests)}
     if any(spreads_of(g.spec) for g in groups) and any(n.spec.taints for n in wanted.nodes):
         honouring = _with_groups(wanted, list(map(_honouring_taints, groups)))
         if isinstance(_solve(honouring, left), Feasible):
             suggestion = HONOR_TAINTS
     for reasons in (answer.reasons, *answer.further):
-        yield ManifestFinding(UNPLACEABLE, reasons, suggestion, about_nodes=True)
+        titles = (title for each in reasons for title in facts_of(each).objects)
+        yield ManifestFinding(
+            UNPLACEABLE,
+            restate_reasons(reasons),
+            REDUCE_DEMAND if is_about_capacity(reasons) else suggestion,
+            about_nodes=True,
+            mentions=tuple(dict.fromkeys(names.get(each, each) for each in titles)),
+        )
+
+
+FINDING_TYPES = (PLACEMENT_UNDECIDED,)
+CAPACITY_CHECKS = (check_placement,)

@@ -10,15 +10,19 @@ from collections.abc import Iterator, Sequence
 from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, fair_rounds
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.operation_findings import PODS_REJECTED
-from wavetank.checks.ports import service_request_experiment
 from wavetank.checks.rejected_pods import WITHIN_LIMITS
+from wavetank.checks.rules.operations import PODS_REJECTED
+from wavetank.checks.rules.ports import service_request_experiment
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.invariants.operations.object_intent import (
     daemonset_has_eligible_node,
     workload_pods_are_created_and_scheduled,
     workload_pods_pass_admission,
+)
+from wavetank.invariants.statements import (
+    Reason,
 )
 from wavetank.inventory.workloads import (
     Workload,
@@ -33,6 +37,22 @@ from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import Ask
 from wavetank.model.world import Action
+
+NO_ELIGIBLE_NODE = FindingType(
+    "no-eligible-node",
+    "No node is eligible for the pods",
+    "no node is for these pods",
+    is_blocking=True,
+)
+SCALED_TO_ZERO = FindingType(
+    "service-scaled-to-zero", "Service's workload has 0 replicas", "a service has no pods"
+)
+DROPS_LOCAL_TRAFFIC = FindingType(
+    "service-drops-local-traffic",
+    "Requests from some nodes are dropped",
+    "requests from some nodes are dropped",
+    is_blocking=True,
+)
 
 
 def suspect_missing_pods(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -80,7 +100,7 @@ def _suspect_no_eligible_node(
         return
     is_daemon = workload.kind == "DaemonSet"
     yield ManifestFinding(
-        "no node is for these pods",
+        NO_ELIGIBLE_NODE,
         (f"no node is eligible for the pods of {workload.title}, so it never runs",),
         "check its nodeSelector, affinity, tolerations and requests, or add a matching node",
         Severity.WARNING if is_daemon else Severity.WRONG,
@@ -88,7 +108,7 @@ def _suspect_no_eligible_node(
         experiment=Experiment(daemonset_has_eligible_node, (owner,))
         if is_daemon
         else Experiment(
-            workload_pods_are_created_and_scheduled, (owner,), says="cannot be scheduled"
+            workload_pods_are_created_and_scheduled, (owner,), says=Reason.UNSCHEDULABLE
         ),
     )
 
@@ -105,7 +125,7 @@ def _suspect_unserved_service(
 
     if not any(each.replicas for each in serving):
         yield ManifestFinding(
-            "a service has no pods",
+            SCALED_TO_ZERO,
             (f"{kind_and_key_of(service)} selects {serving[0].title}, which has 0 replicas",),
             "scale it up, unless it is scaled on demand; a HorizontalPodAutoscaler does not "
             "scale from 0",
@@ -115,7 +135,7 @@ def _suspect_unserved_service(
         )
     elif service.spec.rest.get("internalTrafficPolicy") == "Local":
         yield ManifestFinding(
-            "requests from some nodes are dropped",
+            DROPS_LOCAL_TRAFFIC,
             (
                 f"{kind_and_key_of(service)} is reachable only from nodes that run a pod of "
                 f"{serving[0].title}",
@@ -129,3 +149,7 @@ def _suspect_unserved_service(
                 settings={},
             ),
         )
+
+
+FINDING_TYPES = (NO_ELIGIBLE_NODE, SCALED_TO_ZERO, DROPS_LOCAL_TRAFFIC)
+CONFIRMED_CHECKS = (suspect_missing_pods,)

@@ -12,8 +12,9 @@ from difflib import SequenceMatcher
 from typing import Any
 
 from wavetank.checks.experiment import Experiment, request_ingress, request_service
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rollouts import services_of
+from wavetank.checks.rules.rollouts import services_of
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     hpa_scales_up_under_load,
@@ -30,6 +31,27 @@ from wavetank.inventory.workloads import (
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
+
+NO_SCALE_TARGET = FindingType(
+    "hpa-target-missing", "Autoscaler target is missing", "an autoscaler scales nothing"
+)
+SELECTS_NO_PODS = FindingType(
+    "service-selects-no-pods",
+    "Service selects no pods",
+    "a service selects nobody",
+    is_blocking=True,
+)
+NO_BACKEND = FindingType(
+    "ingress-backend-missing",
+    "Ingress backend is missing",
+    "an ingress leads nowhere",
+    is_blocking=True,
+)
+NO_HEADLESS_SERVICE = FindingType(
+    "headless-service-missing",
+    "StatefulSet's headless Service is missing",
+    "pods cannot be found by name",
+)
 
 SCALABLE_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
 """The kinds of autoscaler target that the model fully supports."""
@@ -54,7 +76,7 @@ def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
             kinds = (k for k in SCALABLE_KINDS if f"{k} {meta.namespace}/{target.name}" in present)
             kind = next(kinds, "")
             yield ManifestFinding(
-                "an autoscaler scales nothing",
+                NO_SCALE_TARGET,
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} targets "
                     f"{target.kind} {target.name}, which is not in the manifests"
@@ -65,6 +87,7 @@ def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
                 if kind
                 else "set scaleTargetRef to an existing workload",
                 about=kind_and_key_of(scaler),
+                missing=f"{target.kind} {meta.namespace}/{target.name}",
                 experiment=Experiment(hpa_scales_up_under_load, (scaler,)),
             )
 
@@ -89,7 +112,7 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         requests = tuple(request_service(service, port) for port in service.spec.ports)
         yield ManifestFinding(
-            "a service selects nobody",
+            SELECTS_NO_PODS,
             (
                 f"{format_object_name('Service', meta.namespace, meta.name)} selects pods with "
                 f"{labels}, but no workload in its namespace has these labels, so it has no "
@@ -202,13 +225,15 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 () if service is None else (service, *(each.template_of for each in pods))
             )
             yield ManifestFinding(
-                "an ingress leads nowhere",
+                NO_BACKEND,
                 (
                     f"{format_object_name('Ingress', space, ingress.metadata.name)} sends "
                     f"requests to Service {name}, {why}: clients get HTTP 503",
                 ),
                 "point the backend at an existing Service and one of its ports",
                 weight,
+                subject=f"Service {space}/{name}",
+                missing="" if service else f"Service {space}/{name}",
                 about=kind_and_key_of(ingress),
                 experiment=Experiment(
                     service_request_reaches_listening_pod,
@@ -239,7 +264,7 @@ def _check_governing_services(manifests: Manifests) -> Iterator[ManifestFinding]
         meta, name = owner.metadata, owner.spec.service_name
         if name and f"{meta.namespace}/{name}" not in services:
             yield ManifestFinding(
-                "pods cannot be found by name",
+                NO_HEADLESS_SERVICE,
                 (
                     f"the pods of {format_object_name('StatefulSet', meta.namespace, meta.name)} "
                     f"get no DNS names such as {meta.name}-0.{name}, because the headless Service "
@@ -248,5 +273,10 @@ def _check_governing_services(manifests: Manifests) -> Iterator[ManifestFinding]
                 f"add a Service {name} with clusterIP: None",
                 Severity.WARNING,
                 about=kind_and_key_of(owner),
+                missing=f"Service {meta.namespace}/{name}",
                 experiment=Experiment(statefulset_pod_resolves_in_dns, (owner,)),
             )
+
+
+FINDING_TYPES = (NO_SCALE_TARGET, SELECTS_NO_PODS, NO_BACKEND, NO_HEADLESS_SERVICE)
+STATIC_CHECKS = (check_references,)

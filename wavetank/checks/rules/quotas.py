@@ -10,25 +10,43 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, fair_rounds, fixed_actions
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.operation_findings import PODS_REJECTED, QUOTA_REJECTS
 from wavetank.checks.rejected_pods import advise_on_rejection
+from wavetank.checks.rules.operations import PODS_REJECTED, QUOTA_REJECTS
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     manifests_pass_admission,
     workload_pods_pass_admission,
 )
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.creation import is_unapplied
 from wavetank.inventory.installation import as_initial_object
 from wavetank.inventory.quotas import QuotaLedger, format_quota_amount
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
+from wavetank.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    namespace_labels,
+    pod_of,
+)
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.admission.pod_security import standard_of
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import CatchUp
+
+QUOTA_REJECTS_OBJECTS = FindingType(
+    "quota-rejects-objects",
+    "ResourceQuota rejects objects",
+    "a quota refuses manifests",
+    is_blocking=True,
+)
 
 
 def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -37,6 +55,7 @@ def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
     if not admission.has_policy:
         return
     demand: list[tuple[Workload, Pod]] = []
+    spaces = namespace_labels(manifests)
     for workload in all_pod_sources(manifests):
         if workload.kind == "CronJob" or not workload.active_replicas:
             continue
@@ -44,7 +63,9 @@ def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
         spec, rejection = admission.review(Pod(meta, workload.spec))
         if not rejection:
             demand.append((workload, Pod(meta, spec)))
-        elif "PodSecurity" in rejection:
+        elif standard_of(spaces[workload.namespace]).violations(
+            pod_of(workload.template_of) or Pod(meta, spec)
+        ):
             continue  # reported by ``rules/pod_security.py``
         elif workload.kind == Pod.kind and is_unapplied(workload.template_of):
             yield _report_rejected_pod(workload, rejection)
@@ -79,15 +100,16 @@ def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding
         )
         steps = [fixed_actions(Apply(kind_and_key_of(obj)), CatchUp(KUBECTL)) for obj in edits]
         yield ManifestFinding(
-            "a quota refuses manifests",
+            QUOTA_REJECTS_OBJECTS,
             (
                 f"{kind_and_key_of(quota)} caps {name} at {quota.spec.rest['hard'][name]}, which "
                 "the manifests exceed",
             ),
             "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),
+            subject=name,
             experiment=Experiment(
-                manifests_pass_admission, (quota,), tuple(steps), "quota", {"edits": edits}
+                manifests_pass_admission, (quota,), tuple(steps), Reason.QUOTA, {"edits": edits}
             ),
         )
 
@@ -136,6 +158,8 @@ def _check_pods(
             ),
             "raise the quota, or create fewer objects",
             about=kind_and_key_of(quota),
+            subject=name,
+            mentions=tuple(each.kind_and_key for each in users),
             experiment=_apply_under_quota(quota, *(workload for workload, _ in valid)),
         )
 
@@ -146,5 +170,9 @@ def _apply_under_quota(quota: Any, *workloads: Workload) -> Experiment:
     steps = (fixed_actions(*(Apply(kind_and_key_of(each)) for each in owners)), *fair_rounds(8))
     is_small = sum(each.replicas for each in workloads) <= MAX_EXPERIMENT_PODS
     return Experiment(
-        workload_pods_pass_admission, (quota,), steps * is_small, "quota", {"edits": owners}
+        workload_pods_pass_admission, (quota,), steps * is_small, Reason.QUOTA, {"edits": owners}
     )
+
+
+FINDING_TYPES = (QUOTA_REJECTS_OBJECTS,)
+STATIC_CHECKS = (check_quotas,)

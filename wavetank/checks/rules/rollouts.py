@@ -15,7 +15,16 @@ from wavetank.checks.experiment import (
     fixed_actions,
     rollout_action,
 )
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules.operations import (
+    ADD_BUDGET,
+    DRAIN_OUTAGE,
+    ROLLOUT_OUTAGE,
+    ROLLOUT_STUCK,
+    allow_unavailable,
+)
+from wavetank.checks.shortages import restate_reasons
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -33,6 +42,9 @@ from wavetank.invariants.operations.rollouts_and_drains import (
     service_keeps_ready_pod_during_operations,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+)
 from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.workloads import (
     Workload,
@@ -46,6 +58,16 @@ from wavetank.model.api.service import Service
 from wavetank.model.controllers.daemon_set.placing import surge
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.same import once
+
+PAUSED = FindingType(
+    "deployment-paused", "Deployment is paused", "a deployment is paused", is_blocking=True
+)
+TOO_SLOW = FindingType(
+    "rollout-too-slow", "Rollout is too slow to simulate", "a rollout is not followed to its end"
+)
+ROLLOUT_UNDECIDED = FindingType(
+    "rollout-undecided", "Rollout capacity is undecided", "a rollout is undecided"
+)
 
 
 def check_rollouts(wanted: PodDemand, ends: TimeLeft | float) -> Iterator[ManifestFinding]:
@@ -102,7 +124,7 @@ def _report_timeout(remaining: Sequence[Workload]) -> ManifestFinding:
     names = ", ".join(workload.title for workload in remaining[:3])
     more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
     return ManifestFinding(
-        "a rollout is undecided",
+        ROLLOUT_UNDECIDED,
         (f"{names}{more}: the limit was reached before capacity for a surge pod was checked",),
         "run `wavetank feasible --rollout all` with a longer --timeout",
         Severity.UNDECIDED,
@@ -118,14 +140,14 @@ def _check_surge_capacity(
     answer = _solve_with_surge_pods((workload,), wanted, left)
     if isinstance(answer, Infeasible) and not _can_preempt_for_surge(workload, wanted, left):
         yield ManifestFinding(
-            "a rollout never completes",
+            ROLLOUT_STUCK,
             (
                 f"{workload.title}: maxUnavailable {unavailable} of "
                 f"{format_count(workload.replicas, 'replica')} allows 0 unavailable pods, so the "
                 "rollout needs a surge pod, which cannot be scheduled:",
-                *answer.reasons,
+                *restate_reasons(answer.reasons),
             ),
-            "set maxUnavailable: 1, or add a node that fits the surge pod",
+            f"{allow_unavailable(workload.replicas)}, or add a node that fits the surge pod",
             about_nodes=True,
             blames=_host_port_fields(workload),
             about=kind_and_key_of(workload.template_of),
@@ -133,7 +155,7 @@ def _check_surge_capacity(
                 workload_pods_are_created_and_scheduled,
                 (workload.as_scaled,),
                 (fixed_actions(rollout_action(workload.template_of)),),
-                "cannot be scheduled",
+                Reason.UNSCHEDULABLE,
                 whole=True,
             ),
         )
@@ -156,7 +178,7 @@ def suspect_daemon_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
         owner, by = workload.template_of, _host_port_fields(workload)
         if by and surge(owner, 1):
             yield ManifestFinding(
-                "a rollout never completes",
+                ROLLOUT_STUCK,
                 (
                     f"{workload.title} starts a new pod before it stops the old one (maxSurge), "
                     f"but with {by[0]} both need the same host port",
@@ -188,7 +210,7 @@ def _check_full_unavailability(
     if serving:
         unavailable = workload.template_of.spec.strategy.max_unavailable
         yield ManifestFinding(
-            "a rollout takes all pods at once",
+            ROLLOUT_OUTAGE,
             (
                 f"{workload.title}: maxUnavailable {unavailable} of "
                 f"{format_count(workload.replicas, 'replica')} allows all pods to stop before a "
@@ -196,6 +218,7 @@ def _check_full_unavailability(
             ),
             "set maxUnavailable below the number of replicas",
             Severity.WRONG if workload.replicas > 1 else Severity.WARNING,
+            mentions=(workload.kind_and_key,),
             about=kind_and_key_of(serving[0]),
             experiment=_outage_experiment(
                 workload, serving[0], fixed_actions(rollout_action(workload.template_of))
@@ -240,13 +263,14 @@ def check_single_replicas(manifests: Manifests) -> Iterator[ManifestFinding]:
         serving = _exclusive_services(manifests, workload)
         if workload.kind != "Job" and workload.replicas == 1 and serving:
             yield ManifestFinding(
-                "a drain is an outage",
+                DRAIN_OUTAGE,
                 (
                     f"{workload.title} has one pod, so Service {serving[0].metadata.name} has no "
                     "ready endpoints while that pod's node is drained",
                 ),
-                "run at least 2 replicas, and add a PodDisruptionBudget with maxUnavailable: 1",
+                f"run at least 2 replicas, and {ADD_BUDGET}",
                 Severity.WARNING,
+                mentions=(workload.kind_and_key,),
                 about=kind_and_key_of(serving[0]),
                 blames=("minReplicas",) if workload.scaled_by else (),
                 experiment=_outage_experiment(workload, serving[0], drain_first_node),
@@ -260,7 +284,7 @@ def check_paused(manifests: Manifests) -> Iterator[ManifestFinding]:
             is_new = not workload.template_of.status.replicas
             what = "it never creates pods" if is_new else "changes to it are not rolled out"
             yield ManifestFinding(
-                "a deployment is paused",
+                PAUSED,
                 (f"{workload.title} has paused: true, so {what}",),
                 "remove spec.paused, or run kubectl rollout resume",
                 Severity.WARNING,
@@ -277,7 +301,7 @@ def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
         if not completes_within_limit(deployment):
             spec = deployment.spec
             yield ManifestFinding(
-                "a rollout is not followed to its end",
+                TOO_SLOW,
                 (
                     f"Deployment {deployment.metadata.name}: with minReadySeconds "
                     f"{spec.min_ready_seconds:,} and {format_count(spec.replicas, 'replica')}, a "
@@ -287,3 +311,8 @@ def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
                 Severity.UNDECIDED,
                 about=kind_and_key_of(deployment),
             )
+
+
+FINDING_TYPES = (PAUSED, TOO_SLOW, ROLLOUT_UNDECIDED)
+STATIC_CHECKS = (check_paused, check_single_replicas, check_slow_rollouts)
+CONFIRMED_CHECKS = (suspect_daemon_surge,)

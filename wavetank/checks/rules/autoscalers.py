@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from attrs import evolve
 
 from wavetank.checks.experiment import Experiment
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import hpa_scales_up_under_load
@@ -26,7 +27,17 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
 
-TWO_SCALERS = "two autoscalers have one target"
+NO_METRIC = FindingType(
+    "hpa-metric-unavailable",
+    "HorizontalPodAutoscaler cannot compute a metric",
+    "an autoscaler cannot measure",
+)
+FIXED_REPLICAS = FindingType(
+    "hpa-fixed-replicas", "HorizontalPodAutoscaler never scales", "an autoscaler never scales"
+)
+TWO_SCALERS = FindingType(
+    "hpa-overlap", "Two HorizontalPodAutoscalers share a target", "two autoscalers have one target"
+)
 
 
 def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -45,7 +56,7 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield from _check_metrics(scaler, evolve(target, spec=admitted.spec))
         if spec.min_replicas == spec.max_replicas:
             yield ManifestFinding(
-                "an autoscaler never scales",
+                FIXED_REPLICAS,
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} has "
                     f"minReplicas and maxReplicas both set to {spec.min_replicas}, so it cannot "
@@ -89,7 +100,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
         ]
         if not measured:
             yield ManifestFinding(
-                "an autoscaler cannot measure",
+                NO_METRIC,
                 (
                     f"{kind_and_key_of(scaler)} measures container {only}, which {target.title} "
                     "does not have",
@@ -112,7 +123,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
         if resource and "averageUtilization" in wanted and without_request:
             meta = scaler.metadata
             yield ManifestFinding(
-                "an autoscaler cannot measure",
+                NO_METRIC,
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} scales on "
                     f"{resource} utilization, but container {without_request[0]} of "
@@ -120,6 +131,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
                 ),
                 f"set resources.requests.{resource} on every container",
                 about=kind_and_key_of(target.template_of),
+                subject=resource,
                 blames=(f"requests.{resource}",),
                 experiment=_load_experiment(scaler, target, resource),
             )
@@ -132,3 +144,7 @@ def _load_experiment(
     obj = with_replicas_at_most(target.as_scaled, scaler.spec.min_replicas)
     busy = evolve(obj, metadata=evolve(obj.metadata, annotations=FrozenMap({f"{LOAD}{of}": "1T"})))
     return Experiment(hpa_scales_up_under_load, (busy, scaler), whole=True)
+
+
+FINDING_TYPES = (NO_METRIC, FIXED_REPLICAS, TWO_SCALERS)
+STATIC_CHECKS = (check_autoscalers,)

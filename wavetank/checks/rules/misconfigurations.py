@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.containers import suspect_containers
 from wavetank.checks.experiment import (
     Experiment,
     fair_rounds,
@@ -15,11 +14,11 @@ from wavetank.checks.experiment import (
     rollout_action,
     wait_seconds,
 )
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.checks.isolated_trials import group_similar
-from wavetank.checks.missing_pods import suspect_missing_pods
-from wavetank.checks.operation_findings import CHURN
-from wavetank.checks.rollouts import suspect_daemon_surge
+from wavetank.checks.rules.cluster_health import DELETION_STUCK
+from wavetank.checks.rules.operations import CHURN
 from wavetank.invariants.operations.object_intent import (
     deletion_is_not_stuck_on_finalizer,
     hpa_does_not_scale_up_at_low_load,
@@ -28,6 +27,9 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.operations.workload_lifecycle import (
     MAX_CONSECUTIVE_LOSSES,
     workload_pods_are_not_replaced_endlessly,
+)
+from wavetank.invariants.statements import (
+    Reason,
 )
 from wavetank.inventory.workloads import (
     Workload,
@@ -50,6 +52,18 @@ from wavetank.model.controllers.deployment import DEPLOYMENT
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
+ROLLBACK_STUCK = FindingType(
+    "rollback-stuck", "StatefulSet rollback gets stuck", "a bad version cannot be rolled back"
+)
+NAMESPACE_STUCK = FindingType(
+    "namespace-stuck", "Namespace stays Terminating", "a namespace is never gone"
+)
+SCALES_ON_SURGE = FindingType(
+    "hpa-scales-on-surge",
+    "HorizontalPodAutoscaler scales up during a rollout",
+    "an autoscaler fights a rollout",
+)
+
 BUILT_IN_FINALIZER = re.compile(
     r"(^|\.)(kubernetes|k8s)\.io/|^(kubernetes|orphan|foregroundDeletion)$"
 )
@@ -62,12 +76,8 @@ USAGE_PERCENT = 89
 """A pod's usage in percent of its target, just outside the autoscaler's tolerance."""
 
 
-def suspect_misconfigurations(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield the suspected findings, each with its experiment."""
-    yield from suspect_containers(manifests)
-    yield from suspect_missing_pods(manifests)
-    yield from suspect_daemon_surge(manifests)
-    yield from _suspect_finalizers(manifests)
+def suspect_lifecycles(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Suspect stuck rollbacks, eviction loops and autoscalers that react to a rollout."""
     in_order = (
         ((spec.update_strategy, spec.replicas), each.title, each)
         for each in workloads_of(manifests)
@@ -100,7 +110,7 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
         if beside and space in spaces:
             deleted, operator = spaces[space], beside[0]
             yield ManifestFinding(
-                "a namespace is never gone",
+                NAMESPACE_STUCK,
                 (
                     f"{stays}; if {operator.title} removes it, deleting namespace {space} hangs, "
                     "because the operator's pods are deleted first",
@@ -115,7 +125,7 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
         elif not obj.metadata.uid:  # in a dump, a running controller has added it
             yield ManifestFinding(
-                "a deletion does not end",
+                DELETION_STUCK,
                 (f"{stays}, and no simulated controller removes it",),
                 "keep its controller running during deletion, or remove the finalizer",
                 Severity.WARNING,
@@ -164,7 +174,7 @@ def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterat
     owner, good = workload.template_of, workload.spec.containers[0].image
     bad = f"{good}-bad"
     yield ManifestFinding(
-        "a bad version cannot be rolled back",
+        ROLLBACK_STUCK,
         (
             f"{workload.title} replaces no pod while one is unready, not even the unready pod: a "
             "rollback from a revision that never becomes ready gets stuck",
@@ -181,7 +191,7 @@ def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterat
                 *fair_rounds(3),
                 fixed_actions(rollout_action(owner, good)),
             ),
-            "has started but is not ready",
+            Reason.NOT_READY,
             {"bad_images": (bad,)},
         ),
     )
@@ -207,7 +217,7 @@ def _suspect_autoscaler_surge(
     template = evolve(template, metadata=evolve(template.metadata, annotations=FrozenMap(notes)))
     owner = evolve(owner, spec=evolve(owner.spec, template=template, replicas=workload.replicas))
     yield ManifestFinding(
-        "an autoscaler fights a rollout",
+        SCALES_ON_SURGE,
         (
             f"HorizontalPodAutoscaler {scaler.metadata.name} counts the surge pods during a "
             f"rollout of {workload.title}: if each pod stays at {USAGE_PERCENT}% of the target "
@@ -241,3 +251,7 @@ def _steady_usage(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterat
         elif target.get("averageUtilization"):
             requested = sum(each.requests.get(name, 0) for each in workload.spec.containers)
             yield name, requested * target["averageUtilization"] * USAGE_PERCENT // 10
+
+
+FINDING_TYPES = (ROLLBACK_STUCK, NAMESPACE_STUCK, SCALES_ON_SURGE)
+CONFIRMED_CHECKS = (_suspect_finalizers, suspect_lifecycles)

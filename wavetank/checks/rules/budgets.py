@@ -8,9 +8,10 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, drain_first_node
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.operation_findings import BUDGET_WITHOUT_SCALE
-from wavetank.checks.references import describe_labels, find_closest_workload
+from wavetank.checks.rules.operations import ALLOW_ONE_DISRUPTION, DRAIN_BLOCKED, USE_INTEGER_BUDGET
+from wavetank.checks.rules.references import describe_labels, find_closest_workload
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     pdb_does_not_allow_evicting_all_pods,
@@ -34,6 +35,18 @@ from wavetank.inventory.workloads import (
 )
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import matches
+
+SELECTS_NO_PODS = FindingType(
+    "pdb-selects-no-pods", "PodDisruptionBudget selects no pods", "a budget guards nobody"
+)
+ALLOWS_ALL = FindingType(
+    "pdb-allows-all-evictions",
+    "PodDisruptionBudget allows all pods to be evicted",
+    "a budget guards nothing",
+)
+OVERLAP = FindingType(
+    "pdb-overlap", "Pod is selected by several PodDisruptionBudgets", "two budgets select one pod"
+)
 
 
 def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -64,7 +77,7 @@ def _at_min_replicas(manifests: Manifests, workload: Workload) -> Workload:
 def _report_overlap(workload: Workload, budgets: Sequence[Any]) -> ManifestFinding:
     names = " and ".join(budget.metadata.name for budget in budgets)
     return ManifestFinding(
-        "two budgets select one pod",
+        OVERLAP,
         (
             f"the pods of {workload.title} are selected by {names}: every eviction fails, so a "
             "drain of their nodes never completes",
@@ -97,7 +110,7 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
     servers = [each for each in workloads_of(manifests) if each.kind != "Job"]
     is_spare = bool(guarded) and all(each.title in guarded for each in near or servers)
     yield ManifestFinding(
-        "a budget guards nobody",
+        SELECTS_NO_PODS,
         (
             "the selector of "
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} matches no "
@@ -131,7 +144,7 @@ def _check_allowed_disruptions(
     desired = status.desired_healthy if status is not None and status.expected_pods else None
     if expected > 1 and desired == 0:
         yield ManifestFinding(
-            "a budget guards nothing",
+            ALLOWS_ALL,
             (
                 f"{kind_and_key_of(budget)} ({limit}) allows all {expected:,} pods to be evicted "
                 "at once",
@@ -153,11 +166,11 @@ def _check_allowed_disruptions(
     healthy = "is healthy" if expected == 1 else "are healthy"
     where = "its node" if expected == 1 else "any node that runs one of them"
     more = f", or run more than {format_count(least, 'replica')}" if isinstance(least, int) else ""
-    suggestion = f"allow one disruption: set maxUnavailable: 1{more}"
+    suggestion = ALLOW_ONE_DISRUPTION + more
     if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
-        suggestion = BUDGET_WITHOUT_SCALE.suggestion
+        suggestion = USE_INTEGER_BUDGET
     yield ManifestFinding(
-        "a budget blocks every drain",
+        DRAIN_BLOCKED,
         (
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} ({limit}) "
             f"allows 0 disruptions although {pods} of {of} {healthy}: a drain of {where} never "
@@ -171,6 +184,7 @@ def _check_allowed_disruptions(
         ),
         suggestion,
         about=kind_and_key_of(budget),
+        mentions=tuple(each.kind_and_key for each in guarded),
         blames=(limit.split()[0], *("minReplicas" for each in guarded if each.scaled_by and least)),
         experiment=Experiment(
             planned_node_drain_completes,
@@ -179,3 +193,7 @@ def _check_allowed_disruptions(
             whole=True,
         ),
     )
+
+
+FINDING_TYPES = (SELECTS_NO_PODS, ALLOWS_ALL, OVERLAP)
+STATIC_CHECKS = (check_budgets,)

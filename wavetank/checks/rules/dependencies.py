@@ -14,11 +14,15 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.experiment import Experiment, fair_rounds
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
 from wavetank.invariants.operations.object_intent import (
     workload_pods_are_created_and_scheduled,
     workload_pods_pass_admission,
+)
+from wavetank.invariants.statements import (
+    Reason,
 )
 from wavetank.inventory.installation import HELM_HOOK
 from wavetank.inventory.placeholders import (
@@ -37,8 +41,24 @@ from wavetank.model.kubelet.references import Reference, in_volumes
 from wavetank.model.same import once
 from wavetank.support.errors import did_you_mean
 
-MISSING_DEPENDENCY = "a pod needs what is not there"
-MISSING_KEY = "a pod needs a key that is not there"
+MISSING_DEPENDENCY = FindingType(
+    "missing-dependency",
+    "Pod references a missing object",
+    "a pod needs what is not there",
+    is_blocking=True,
+)
+MISSING_KEY = FindingType(
+    "missing-key",
+    "Pod references a missing key",
+    "a pod needs a key that is not there",
+    is_blocking=True,
+)
+HOOK_DEADLOCK = FindingType(
+    "helm-hook-deadlock",
+    "Helm hook needs an object that is installed later",
+    "an installation waits for its own hook",
+    is_blocking=True,
+)
 
 
 def _dependencies_of(workload: Workload) -> Iterator[Reference]:
@@ -187,6 +207,7 @@ def _report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
         f"add the {kind}" + (", or create it in the cluster before the install" if is_data else ""),
         Severity.WARNING,
         about=kind_and_key_of(owner),
+        missing=needed.name,
         blames=("env",) if is_data and needed not in in_volumes(pod) else (kind,),
         experiment=experiment,
     )
@@ -202,7 +223,7 @@ def _is_pre_install_hook(obj: Any) -> bool:
 def _report_hook_dependency(workload: Workload, needed: Reference) -> ManifestFinding:
     return evolve(
         _report_missing(workload, needed),
-        name="an installation waits for its own hook",
+        name=HOOK_DEADLOCK,
         story=(
             f"{workload.title} is a pre-install hook and needs {needed.name}, which Helm creates "
             "only after the hook completes",
@@ -226,9 +247,14 @@ def _check_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[Man
                 "add the key, or refer to an existing key",
                 Severity.WRONG if keys else Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
+                subject=f"{needed.name}[{key}]",
                 experiment=Experiment(
                     workload_pods_are_created_and_scheduled,
                     (obj, workload.template_of),
-                    says="find key",
+                    says=Reason.CONFIG_MISSING,
                 ),
             )
+
+
+FINDING_TYPES = (MISSING_DEPENDENCY, MISSING_KEY, HOOK_DEADLOCK)
+STATIC_CHECKS = (check_dependencies,)

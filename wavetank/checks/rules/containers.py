@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.experiment import Experiment, fair_rounds, wait_seconds
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
 from wavetank.invariants.operations.object_intent import (
     deployment_slow_start_meets_progress_deadline,
@@ -28,6 +29,21 @@ from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
+
+NEVER_RESTARTED = FindingType(
+    "liveness-probe-missing", "Hung container is never restarted", "a container that hangs stays"
+)
+KILLED = FindingType(
+    "containers-killed",
+    "Containers are killed repeatedly",
+    "containers do not stay up",
+    is_blocking=True,
+)
+DEADLINE_EXCEEDED = FindingType(
+    "rollout-deadline-exceeded",
+    "Rollout exceeds progressDeadlineSeconds",
+    "a rollout is declared failed",
+)
 
 MIN_MEMORY_BYTES = 2**20
 """The memory that every container is assumed to use, in bytes."""
@@ -64,7 +80,7 @@ def _suspect_declared_behaviour(
     )
     if any(each.hangs_after is not None for each in behaviours.values()):
         yield ManifestFinding(
-            "a container that hangs stays",
+            NEVER_RESTARTED,
             (f"a container of {workload.title} stops responding and is never restarted",),
             "add a livenessProbe",
             about=kind_and_key_of(owner),
@@ -74,7 +90,7 @@ def _suspect_declared_behaviour(
         )
         return
     yield ManifestFinding(
-        "containers do not stay up",
+        KILLED,
         (f"a container of {workload.title} is killed when it behaves as its annotation declares",),
         "add a startupProbe that covers the startup time, probe an open port with a longer "
         "timeoutSeconds, or raise the memory limit if it is OOMKilled",
@@ -93,7 +109,7 @@ def _suspect_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
         if 0 < limit < MIN_MEMORY_BYTES:
             uses = {"behaviours": FrozenMap({each.image: Behaviour(memory=MIN_MEMORY_BYTES)})}
             yield ManifestFinding(
-                "containers do not stay up",
+                KILLED,
                 (
                     f"container {each.name} of {workload.title} has a memory limit of "
                     f"{format_count(limit, 'byte')}",
@@ -120,7 +136,7 @@ def _suspect_progress_deadline(
     deadline = owner.spec.progress_deadline_seconds
     if deadline and max(waits, default=0) > deadline:
         yield ManifestFinding(
-            "a rollout is declared failed",
+            DEADLINE_EXCEEDED,
             (
                 f"the pods of {workload.title} need {max(waits):,} seconds to become ready, but "
                 f"progressDeadlineSeconds is {deadline:,}: kubectl rollout status fails with "
@@ -135,3 +151,7 @@ def _suspect_progress_deadline(
                 settings={"behaviours": FrozenMap(behaviours), "warm_up": 0},
             ),
         )
+
+
+FINDING_TYPES = (NEVER_RESTARTED, KILLED, DEADLINE_EXCEEDED)
+CONFIRMED_CHECKS = (suspect_containers,)

@@ -14,11 +14,16 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.experiment import rollout_action
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
-from wavetank.checks.rollouts import services_of
+from wavetank.checks.finding_types import FindingType
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
 from wavetank.checks.routine_operations import build_operations_checker
+from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.small_cluster import isolate_objects
 from wavetank.checks.timeline import summarize_run
+from wavetank.invariants.statements import (
+    Reason,
+    reasons_in,
+)
 from wavetank.inventory.placeholders import next_image
 from wavetank.inventory.workloads import (
     Workload,
@@ -37,6 +42,10 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.runs.run import Run
 from wavetank.traces.record import build_trace
 from wavetank.worlds import layer_named
+
+REQUESTS_FAIL = FindingType(
+    "rollout-drops-requests", "Requests fail during a rollout", "requests fail during a rollout"
+)
 
 ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds that replace their pods gradually."""
@@ -60,8 +69,6 @@ TCP_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
 """A probe for whether a container listens. With :data:`DEFAULT_BEHAVIOUR`, all ports open
 together.
 """
-
-REQUESTS_FAIL = "requests fail during a rollout"
 
 
 def check_rollout_traffic(
@@ -182,10 +189,11 @@ def _report_failed_requests(
 ) -> ManifestFinding:
     """Turn the run into a finding about these workloads."""
     trace = build_trace(run, None, "ordinary day", None)
-    is_early = "does not listen" in trace.evidence[1]
+    is_early = Reason.NOT_LISTENING in reasons_in(trace.evidence)
     why, suggestion = READY_TOO_EARLY if is_early else STOPS_TOO_SOON
     hooks = (each.rest.get("lifecycle") or () for each in alike[0].spec.containers)
-    if is_early and not any("preStop" in each for each in hooks):
+    needs_sleep = not is_early or not any("preStop" in each for each in hooks)
+    if is_early and needs_sleep:
         suggestion += f"; also {STOPS_TOO_SOON[1]}"
     story = [
         f"{alike[0].title}: during a rollout, some requests to Service {service.metadata.name} "
@@ -198,6 +206,8 @@ def _report_failed_requests(
         suggestion,
         Severity.WARNING,
         about=kind_and_key_of(service),
+        mentions=(alike[0].kind_and_key,),
+        remedies=(Remedy.PRE_STOP,) * needs_sleep,
         shown=trace,
         happened=summarize_run(run, with_evidence=True)[:-1],
         blames=("readinessProbe",) if is_early else (),
@@ -214,3 +224,7 @@ READY_TOO_EARLY = (
     "add a readinessProbe on the Service's targetPort",
 )
 """The two causes of failed requests, each as (explanation, suggestion)."""
+
+
+FINDING_TYPES = (REQUESTS_FAIL,)
+TRAFFIC_CHECKS = (check_rollout_traffic,)

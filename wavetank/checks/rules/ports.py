@@ -12,14 +12,18 @@ from difflib import get_close_matches
 from typing import Any
 
 from wavetank.checks.experiment import Experiment, request_service, wait_seconds
+from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rollouts import services_of
+from wavetank.checks.rules.rollouts import services_of
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     healthy_container_does_not_restart_loop,
     liveness_probe_restarts_hung_container,
     service_request_reaches_listening_pod,
     workload_pods_are_created_and_scheduled,
+)
+from wavetank.invariants.statements import (
+    Reason,
 )
 from wavetank.inventory.container_settings import command_line_of
 from wavetank.inventory.placeholders import config_references
@@ -36,6 +40,19 @@ from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import probe_named
 from wavetank.model.machines.behaviour import Behaviour
+
+UNLISTED_PROBE_PORT = FindingType(
+    "probe-port-undeclared",
+    "Probe uses an undeclared port",
+    "a probe asks a port that nobody lists",
+    is_blocking=True,
+)
+NO_TARGET_PORT = FindingType(
+    "service-target-port-missing",
+    "Service targetPort matches no container port",
+    "a service names a port that nobody has",
+    is_blocking=True,
+)
 
 PROBES = ("startup", "liveness", "readiness")
 """A container's probes. If several fail, the first in this order determines the effect."""
@@ -54,8 +71,6 @@ CONTROLLER_HEALTH_PORT = 8081
 
 _AUXILIARY_PORT = re.compile("metric|prom|stats|monitor|webhook|pprof|debug|jmx")
 """Matches the names of ports that are not the one on which a program serves its clients."""
-
-UNLISTED_PROBE_PORT = "a probe asks a port that nobody lists"
 
 
 def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -171,7 +186,7 @@ def _report_probe(
     if name == "readiness" or (is_name and name == "startup"):
         effect = "the pod never becomes ready"
         experiment = Experiment(
-            workload_pods_are_created_and_scheduled, owner, patience, "not ready", opened
+            workload_pods_are_created_and_scheduled, owner, patience, Reason.NOT_READY, opened
         )
     elif is_name:
         effect = "the probe never runs, so a hung container is not restarted"
@@ -196,6 +211,7 @@ def _report_probe(
         "declare the port if the container listens on it, or probe a declared port",
         Severity.WRONG if is_name else Severity.WARNING,
         about=kind_and_key_of(workload.template_of),
+        subject=f"container {container.name} port {port}",
         blames=tuple(f"{each}Probe" for each in names),
         experiment=experiment,
     )
@@ -257,7 +273,7 @@ def _check_target_port(
     is_note = weight is Severity.NOTE
     detail = ", so it would go unused" if is_note else f" (declared: {listed or 'none'})"
     yield ManifestFinding(
-        "a service names a port that nobody has",
+        NO_TARGET_PORT,
         (
             f"{format_object_name('Service', meta.namespace, meta.name)} has targetPort "
             f"{target!r} ({port.protocol}), which no container of {serving[0].title} "
@@ -268,6 +284,7 @@ def _check_target_port(
         else "set targetPort to the name or number of a container port with the same protocol",
         weight,
         about=kind_and_key_of(service),
+        subject=f"port {port.port}/{port.protocol}",
         field_path=f"spec.ports[{service.spec.ports.index(port)}].targetPort",
         experiment=service_request_experiment(service, port, serving[0]),
     )
@@ -285,3 +302,7 @@ def service_request_experiment(service: Service, port: ServicePort, *some: Workl
         (*(wait_seconds(delay) if delay else ()), request_service(service, port)),
         settings=listed_ports_settings(*some),
     )
+
+
+FINDING_TYPES = (UNLISTED_PROBE_PORT, NO_TARGET_PORT)
+STATIC_CHECKS = (check_ports,)

@@ -1,0 +1,96 @@
+"""Messages that carry their facts, so that later stages need not parse their wording.
+
+A :class:`Statement` is a ``str`` wherever it is printed or stored. Its facts last only as long as
+the process, so a trace that is read from a file has plain messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import Enum, auto
+from typing import Any, NamedTuple
+
+from wavetank.model.services.outcome import LOST, Called, Requested
+
+
+class Reason(Enum):
+    """Why pods are missing, a drain is blocked or a request fails. Several can apply at once."""
+
+    REJECTED = auto()  # by the API server
+    QUOTA = auto()
+    POD_SECURITY = auto()
+    UNSCHEDULABLE = auto()
+    AFFINITY = auto()
+    SPREAD = auto()
+    CLAIM_MISSING = auto()
+    CLAIM_UNBOUND = auto()
+    NOT_ATTACHED = auto()
+    CONFIG_MISSING = auto()  # a ConfigMap, a Secret or one of their keys
+    NOT_READY = auto()
+    STILL_RUNNING = auto()
+    NO_DISRUPTIONS = auto()
+    BUDGET_WAITS = auto()
+    DENIED = auto()  # by a NetworkPolicy
+    DNS_DENIED = auto()
+    UNRESOLVED = auto()
+    NO_PORT = auto()
+    NO_ENDPOINTS = auto()
+    NOT_LISTENING = auto()
+
+
+class Facts(NamedTuple):
+    """What a message states.
+
+    - ``about``: kind and key of the object that this message and the following ones concern.
+    - ``reasons``: the causes that it gives.
+    - ``objects``: kind and key of other objects that it names.
+    - ``details``: a value of a type that its producer defines.
+    """
+
+    about: str = ""
+    reasons: frozenset[Reason] = frozenset()
+    objects: tuple[str, ...] = ()
+    details: Any = None
+
+
+class Statement(str):
+    """A message with its ``facts``."""
+
+    facts: Facts
+
+
+def state(
+    message: str,
+    *reasons: Reason | None,
+    about: str = "",
+    objects: Iterable[str] = (),
+    details: Any = None,
+) -> str:
+    """Return the message with these facts. A reason of None is ignored."""
+    statement = Statement(message)
+    statement.facts = Facts(about, frozenset(filter(None, reasons)), tuple(objects), details)
+    return statement
+
+
+def facts_of(message: str) -> Facts:
+    """Return the facts of a message, which are empty for a plain string."""
+    return message.facts if isinstance(message, Statement) else Facts()
+
+
+def reasons_in(messages: Iterable[str]) -> frozenset[Reason]:
+    """Return all reasons that the messages give."""
+    return frozenset(reason for each in messages for reason in facts_of(each).reasons)
+
+
+def describe_failed_request(seen: Requested | Called) -> str:
+    """Return the description of a request that got no response, with the reason."""
+    outcome = seen.outcome
+    if outcome.is_denied:
+        reason = Reason.DENIED if seen.service else Reason.DNS_DENIED
+    elif not seen.service:
+        reason = Reason.UNRESOLVED
+    elif outcome.address:
+        return seen.sentence()
+    else:
+        reason = Reason.NO_PORT if outcome.fate == LOST else Reason.NO_ENDPOINTS
+    return state(seen.sentence(), reason, details=outcome)

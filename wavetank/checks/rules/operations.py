@@ -1,0 +1,109 @@
+"""The finding types of routine operations, which several static checks also predict.
+
+The operations are simulated in ``checks/routine_operations.py``.
+"""
+
+from __future__ import annotations
+
+from wavetank.checks.finding_types import FindingType
+
+DRAIN_BLOCKED = FindingType(
+    "pdb-blocks-drain", "PodDisruptionBudget blocks every drain", "a budget blocks every drain"
+)
+DRAIN_OUTAGE = FindingType("drain-outage", "Node drain causes an outage", "a drain is an outage")
+TWO_DRAINS_OUTAGE = FindingType(
+    "drain-two-nodes-outage",
+    "Draining two nodes at once causes an outage",
+    "a drain of two nodes at once is an outage",
+)
+DRAIN_UNSCHEDULABLE = FindingType(
+    "drain-unschedulable",
+    "Pods are unschedulable after a drain",
+    "a drain leaves pods without a place",
+)
+DRAIN_LOSES_PODS = FindingType(
+    "drain-loses-pods", "Drain deletes pods that are not recreated", "a drain loses pods for good"
+)
+DRAIN_STUCK = FindingType("drain-stuck", "Drain never completes", "a drain never ends")
+UNREADY_BLOCKS_DRAIN = FindingType(
+    "drain-blocked-by-unready-pods",
+    "Unready pods block a drain",
+    "a drain waits for pods that fail",
+)
+ROLLOUT_STUCK = FindingType(
+    "rollout-stuck", "Rollout never completes", "a rollout never completes", is_blocking=True
+)
+ROLLOUT_OUTAGE = FindingType(
+    "rollout-outage", "Rollout stops all pods at once", "a rollout takes all pods at once"
+)
+REPLICAS_CONFLICT = FindingType(
+    "hpa-replicas-conflict",
+    "spec.replicas conflicts with a HorizontalPodAutoscaler",
+    "an autoscaler fights the manifest",
+)
+PEAK_UNSCHEDULABLE = FindingType(
+    "hpa-exceeds-capacity",
+    "maxReplicas exceeds capacity",
+    "an autoscaler asks for more than there is room for",
+)
+QUOTA_REJECTS = FindingType(
+    "quota-rejects-pods", "ResourceQuota rejects pods", "a quota refuses pods", is_blocking=True
+)
+PODS_REJECTED = FindingType(
+    "pods-rejected", "API server rejects pods", "pods are refused", is_blocking=True
+)
+NEVER_READY = FindingType(
+    "pods-never-ready", "Pods never become ready", "pods never become ready", is_blocking=True
+)
+CHURN = FindingType(
+    "pod-churn", "Pods are replaced in a loop", "pods are replaced without end", is_blocking=True
+)
+UNPLACEABLE = FindingType(
+    "pods-unschedulable",
+    "Some pods cannot be scheduled",
+    "not everything can be placed",
+    is_blocking=True,
+)
+ZONE_OUTAGE = FindingType(
+    "zone-loss-outage", "Zone loss causes an outage", "the loss of a zone is an outage"
+)
+ZONE_UNSCHEDULABLE = FindingType(
+    "zone-loss-unschedulable",
+    "Pods are unschedulable after a zone loss",
+    "the loss of a zone leaves pods without a place",
+)
+NODE_OUTAGE = FindingType(
+    "node-loss-outage", "Node loss causes an outage", "the loss of a node is an outage"
+)
+NODE_UNSCHEDULABLE = FindingType(
+    "node-loss-unschedulable",
+    "Pods are unschedulable after a node loss",
+    "the loss of a node leaves pods without a place",
+)
+SCALE_DOWN_OUTAGE = FindingType(
+    "scale-down-outage", "Scale-down causes an outage", "a scale-down is an outage"
+)
+JOB_HANGS = FindingType(
+    "job-deadline-missing", "Hung Job is never terminated", "nothing ends a run that hangs"
+)
+TIMEOUT = FindingType(
+    "simulation-timeout",
+    "Time limit reached before all operations were simulated",
+    "not everything was tried",
+)
+
+
+ALLOW_ONE_DISRUPTION = "allow one disruption: set maxUnavailable: 1"
+USE_INTEGER_BUDGET = (
+    "set minAvailable to an integer below the pod count; other forms need an owner with replicas"
+)
+ADD_BUDGET = (
+    "add a PodDisruptionBudget with maxUnavailable: 1 and unhealthyPodEvictionPolicy: AlwaysAllow"
+)
+
+FINDING_TYPES = tuple(each for each in tuple(globals().values()) if isinstance(each, FindingType))
+
+
+def allow_unavailable(replicas: int) -> str:
+    """Return the advice to set ``maxUnavailable: 1``, with its cost if there is only one pod."""
+    return "set maxUnavailable: 1" + " (a short outage, with one replica)" * (replicas == 1)
