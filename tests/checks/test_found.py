@@ -155,7 +155,7 @@ def test_a_rollout_that_waits_for_its_own_volume_and_a_port_that_nobody_has(tmp_
 
 def test_all_reasons_are_told() -> None:
     told = causes("one-reason-of-three-is-told")["not everything can be placed"]
-    assert [story.split(",")[0] for story in told] == [
+    assert [story.split(" needs")[0] for story in told] == [
         "1 pod of Deployment a",
         "1 pod of Deployment b",
         "1 pod of Deployment c",
