@@ -7,5 +7,6 @@
   # Set `args` to their directory.
   pass_filenames: false
   args: [k8s]
-  files: \.(ya?ml|json)$
+  # pre-commit does not count deleted files as changed, and a deletion can break what remains.
+  always_run: true
   require_serial: true

@@ -12,6 +12,7 @@ from wavetank.checks.findings import FAIL_LEVELS
 from wavetank.manifests.files import read_texts
 from wavetank.manifests.located_yaml import Located, parse_documents
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.namespaces import check_namespace
 
 CONFIG_NAME = ".wavetank.yaml"
 
@@ -58,7 +59,9 @@ def read_config(path: Path | None) -> CheckConfig:
     if not isinstance(entries.value, list | None):
         raise _error(path, entries, "accept: expected a list, such as [drain-outage]")
     accept = tuple(_acceptance(path, entry) for entry in entries.value or ())
-    return CheckConfig(_text(path, fields.get("namespace")), fail_on, accept)
+    if namespace := _text(path, fields.get("namespace")):
+        check_namespace(namespace, f"{path}: line {fields['namespace'].line}: namespace")
+    return CheckConfig(namespace, fail_on, accept)
 
 
 def _acceptance(path: Path, entry: Located) -> Acceptance:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 from hashlib import sha256
+from itertools import accumulate
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -110,7 +111,7 @@ def format_sarif(checked: CheckResult) -> str:
                 "ruleId": kind.id,
                 "ruleIndex": list(by_rule).index(kind.id),
                 "level": SARIF_LEVELS[each.weight],
-                "message": {"text": f"{kind.headline}: {each.text}"},
+                "message": _sarif_message(f"{kind.headline}: {each.text}"),
                 "locations": [{"physicalLocation": where}],
                 "partialFingerprints": {
                     "primaryLocationLineHash": f"{fingerprint}:{seen[fingerprint]}"
@@ -118,7 +119,7 @@ def format_sarif(checked: CheckResult) -> str:
             }
         )
     rules = [_sarif_rule(entries) for entries in by_rule.values()]
-    notifications = [{"level": "warning", "message": {"text": text}} for text in checked.gaps]
+    notifications = [{"level": "warning", "message": _sarif_message(text)} for text in checked.gaps]
     run = {
         "tool": {"driver": {"name": "wavetank", "version": __version__, "rules": rules}},
         "invocations": [
@@ -133,6 +134,16 @@ def format_sarif(checked: CheckResult) -> str:
     return json.dumps({"$schema": schema, "version": "2.1.0", "runs": [run]}, indent=2)
 
 
+def _sarif_message(text: str, limit: int | None = None) -> dict[str, str]:
+    """Return text that has no placeholder (SARIF 3.11.5) and no embedded link (3.11.6)."""
+    escapes = {"{": "{{", "}": "}}"}
+    if "](" in text:
+        escapes |= {each: f"\\{each}" for each in "\\[]"}
+    parts = [escapes.get(each, each) for each in text]
+    ends = accumulate(map(len, parts))
+    return {"text": "".join(p for p, end in zip(parts, ends, strict=True) if end <= (limit or end))}
+
+
 def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
     """Return the SARIF rule for findings of one type, with the names that linters have for it."""
     first = entries[0]
@@ -142,9 +153,9 @@ def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
     rule: dict[str, Any] = {
         "id": kind.id,
         "name": kind.headline,
-        "shortDescription": {"text": kind.headline},
-        "fullDescription": {"text": description[:MAX_SARIF_DESCRIPTION]},
-        "help": {"text": f"Fix: {first.fix}" + f"\n\n{accept}" * (first.weight.is_decided)},
+        "shortDescription": _sarif_message(kind.headline),
+        "fullDescription": _sarif_message(description, MAX_SARIF_DESCRIPTION),
+        "help": _sarif_message(f"Fix: {first.fix}" + f"\n\n{accept}" * first.weight.is_decided),
         "defaultConfiguration": {"level": SARIF_LEVELS[first.weight]},
         "properties": {"tags": ["kubernetes", "reliability"]},
     }

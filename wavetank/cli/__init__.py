@@ -24,7 +24,7 @@ from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
 from wavetank.cli.command_parser import CommandParser, finish_command, leaf_parsers, subcommands_of
-from wavetank.cli.streams import CONTROL_ESCAPES, discard_output, tolerate_closed_pipes
+from wavetank.cli.streams import as_plain_text, discard_output, tolerate_closed_pipes
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
 from wavetank.support.input_warnings import on_warning
@@ -322,7 +322,7 @@ def _reject_null_characters(options: argparse.Namespace) -> None:
 def _print_error(message: str, code: int) -> int:
     """Print one line to standard error and return ``code``."""
     if sys.stderr is not None:
-        print(f"wavetank: {message.translate(CONTROL_ESCAPES)}", file=sys.stderr)
+        print(f"wavetank: {as_plain_text(message)}", file=sys.stderr)
     return code
 
 

@@ -64,6 +64,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_keys
 from wavetank.report.hunt_summary import covered_as_json
 from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.support.log_commands import escape_log_commands
 from wavetank.support.namespaces import default_namespace
 from wavetank.traces.replay import level_of
 from wavetank.traces.saving import SaveResult, save_traces
@@ -260,9 +261,9 @@ def _print_result(
     checked: CheckResult, kept: SaveResult, fail_on: Severity, options: argparse.Namespace
 ) -> None:
     if options.format == "junit":
-        print(format_junit(checked, fail_on))
+        print(escape_log_commands(format_junit(checked, fail_on), "&#{};"))
     elif options.format in FORMATS:
-        print(FORMATS[options.format](checked, kept))
+        print(escape_log_commands(FORMATS[options.format](checked, kept), "\\u{:04x}"))
     else:
         for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
             print_line(f"{name}: {_VERDICT_LABELS.get(verdict, verdict)}")

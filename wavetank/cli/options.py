@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from wavetank.cli.streams import CONTROL_ESCAPES
+from wavetank.cli.streams import as_plain_text
 from wavetank.hunts import DRIVER_ALIASES
 from wavetank.hunts.budget import Budget, parse_seconds
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
@@ -316,7 +316,7 @@ def warn_if_unsaved(kept: SaveResult) -> None:
 def warn(text: str) -> None:
     """Print a line to standard error."""
     sys.stdout.flush()
-    print(f"wavetank: {text.translate(CONTROL_ESCAPES)}", file=sys.stderr)
+    print(f"wavetank: {as_plain_text(text)}", file=sys.stderr)
 
 
 def format_skipped(manifests: Manifests, looked_at: tuple[str, ...] = ()) -> list[str]:

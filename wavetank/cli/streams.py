@@ -13,6 +13,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, TextIO
 
+from wavetank.support.log_commands import escape_log_commands
+
 CONTROL_ESCAPES = {
     **{code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))},
     **{code: f"\\u{code:04x}" for code in (*range(0x202A, 0x202F), *range(0x2066, 0x206A))},
@@ -21,6 +23,11 @@ CONTROL_ESCAPES = {
 
 Tab and line feed pass through.
 """
+
+
+def as_plain_text(text: str) -> str:
+    """Escape what a terminal or a CI runner would take as a command."""
+    return escape_log_commands(text.translate(CONTROL_ESCAPES))
 
 
 def discard_output(stream: TextIO) -> None:

@@ -22,6 +22,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from wavetank.cli.streams import CONTROL_ESCAPES as CONTROL_ESCAPES
+from wavetank.cli.streams import as_plain_text
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -108,7 +109,7 @@ def print_result(text: str = "", style: str | None = None) -> None:
 
     In a terminal, long lines wrap between words. In a pipe or file they are not wrapped.
     """
-    text = text.translate(CONTROL_ESCAPES)
+    text = as_plain_text(text)
     if _is_printed_verbatim(text):
         print(text, flush=True)
         return
@@ -152,8 +153,8 @@ def status(first: str) -> Iterator[Callable[[str], None]]:
     if is_quiet() or not sys.stderr.isatty():
         yield lambda _: None
         return
-    with _console(stderr=True).status(first.translate(CONTROL_ESCAPES)) as shown:
-        yield lambda text: shown.update(text.translate(CONTROL_ESCAPES))
+    with _console(stderr=True).status(as_plain_text(first)) as shown:
+        yield lambda text: shown.update(as_plain_text(text))
 
 
 @contextmanager
@@ -176,7 +177,7 @@ def logged_status(first: str, every: float | None = None) -> Iterator[Callable[[
 
 def print_stderr(text: str) -> None:
     """Print a line to standard error, above any status line."""
-    _console(stderr=True).print(text.translate(CONTROL_ESCAPES))
+    _console(stderr=True).print(as_plain_text(text))
 
 
 @contextmanager

@@ -6,12 +6,12 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from wavetank.manifests.file_tree import SUFFIXES as SUFFIXES
+from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import read_text
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput
 from wavetank.support.input_files import MAX_FILE_BYTES, decode_text, read_stream
-
-SUFFIXES = (".yaml", ".yml", ".json")
 
 RENDER_COMMANDS = {
     "Chart.yaml": "helm template",
@@ -39,7 +39,13 @@ def read_texts(path: str, limit: int = MAX_FILE_BYTES) -> Iterator[tuple[str, st
         return
     found = resolve_bundled(Path(path))
     if found.is_dir():
-        files = sorted(p for p in found.rglob("*") if p.suffix in SUFFIXES and p.is_file())
+        files = []
+        for name, problem in FileTree().walk(str(found)):
+            if problem:
+                raise BadInput(f"{name}: cannot be read: {problem}")
+            if name.endswith(SUFFIXES):
+                files.append(Path(name))
+        files.sort()
         if not files:
             raise BadInput(f"{path}: no manifests in this directory ({', '.join(SUFFIXES)})")
         for file in files:

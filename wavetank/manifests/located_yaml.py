@@ -66,7 +66,7 @@ class SourceLocation:
 
     def error(self, message: str) -> BadInput:
         """Return a ``BadInput`` with this location prefixed to ``message``."""
-        return BadInput(self.describe(message))
+        return LocatedError(self, message)
 
     def describe(self, message: str) -> str:
         """Return ``message`` with this location prefixed."""
@@ -74,6 +74,17 @@ class SourceLocation:
         path = f"{_printable(self.path, 300)}: " if self.path else ""
         where = f"{self.file}: document {self.document}{what}, line {self.line}: "
         return f"{where}{path}{_printable(message, 600)}"
+
+
+class LocatedError(BadInput):
+    """Bad input at a known ``place``. ``problem`` is the message without that location."""
+
+    def __init__(self, place: SourceLocation, problem: str) -> None:
+        super().__init__(place.describe(problem))
+        self.place, self.problem = place, _printable(problem, 600)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return BadInput, self.args
 
 
 @frozen
@@ -184,6 +195,12 @@ def parse_documents(
             raise _too_many_documents(file)
         if found.value is not None:
             yield parser.number, found
+
+
+def _syntax_error(file: str, line: int, problem: str) -> BadInput:
+    error = LocatedError(SourceLocation(file, 1, line), problem)
+    error.args = (f"{file}: line {line}: {problem}",)
+    return error
 
 
 def _too_many_documents(file: str) -> BadInput:
@@ -314,7 +331,7 @@ class _YamlParser(_Parser):
         except yaml.MarkedYAMLError as error:
             offset = error.problem_mark.line if error.problem_mark else 0
             problem = f"invalid YAML: {error.problem}{_syntax_hint(text, offset)}"
-            raise BadInput(f"{self.file}: line {self.line + offset}: {problem}") from None
+            raise _syntax_error(self.file, self.line + offset, problem) from None
         except (yaml.YAMLError, UnicodeEncodeError):
             found = yaml.reader.Reader.NON_PRINTABLE.search(text)
             line = self.line + text.count("\n", 0, found.start() if found else 0)

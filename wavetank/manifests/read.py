@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -18,9 +19,10 @@ from wavetank.manifests.approximations import (
     generated_secret_names,
     keda_min_replicas,
 )
+from wavetank.manifests.documents import Document, split_documents, string_of
 from wavetank.manifests.files import read_texts, render_hint
 from wavetank.manifests.gated_fields import assumed_fields, disabled_fields
-from wavetank.manifests.helm_sources import HelmSources
+from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
     Located,
     ReaderWarning,
@@ -28,13 +30,13 @@ from wavetank.manifests.located_yaml import (
     parse_documents,
 )
 from wavetank.manifests.resource import Problem, Resource, StandIn
-from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS, may_create_pods
+from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.manifests.unread import Unread
-from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
+from wavetank.model.api.causes import INVALID, UNKNOWN, Cause
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.devices import DEVICE_KINDS
-from wavetank.model.api.kinds import causes_of, defined_kinds, find_kind, kind_named
+from wavetank.model.api.kinds import causes_of, defined_kinds, kind_named
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.objects import Defined, as_stored, decode_object
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -197,13 +199,31 @@ def read_manifests_text(
 ) -> Manifests:
     """Read manifests from (file name, text) pairs."""
     warnings: list[ReaderWarning] = []
-    items = [
-        (item, evolve(place, template=sources.template_at(place.line)))
-        for name, text in texts
-        for sources in (HelmSources(text),)
-        for number, document in parse_documents(text, name, warnings.append)
-        for item, place in _expand_lists(document, SourceLocation(name, number, document.line))
-    ]
+    documents = [d for name, text in texts for d in split_documents(name, text, warnings.append)]
+    found = read_documents(documents, excused)
+    return evolve(found, files=len(texts), warnings=(*warnings, *found.warnings))
+
+
+def read_documents(
+    documents: Sequence[Document], excused: ErrorFilter | None = None, *, keep_going: bool = False
+) -> Manifests:
+    """Decode and validate documents. Raises ``BadInput`` for the first error.
+
+    With ``keep_going``, each invalid document is listed in ``unread`` instead.
+    """
+    warnings: list[ReaderWarning] = []
+    invalid: list[Unread] = []
+
+    @contextmanager
+    def reading(document: Document) -> Iterator[None]:
+        try:
+            yield
+        except BadInput as error:
+            if not keep_going:
+                raise
+            invalid.append(Unread.of_invalid(document, error))
+
+    items = [(each.item, each.place) for each in documents]
     skipped: dict[str, int] = {}
     objects: list[Any] = []
     places: list[SourceLocation] = []
@@ -214,24 +234,31 @@ def read_manifests_text(
     stood_in = 0
     resources: list[Resource] = []
     first: dict[tuple[str, str], Any] = {}
-    for written, place in items:
-        item = as_replica_set(written)
-        stood_in += item is not written
-        row = _resolve_kind(item, place, defined)
-        if row is None or row is not KINDS.get(row.kind):
-            resources.append(Resource.of(item, place))
-        if row is None:
-            kind = _qualified_kind(item)
-            skipped[kind] = skipped.get(kind, 0) + 1
+    seen: dict[tuple[str, str, str], SourceLocation] = {}
+    for document in documents:
+        item, place, obj = as_replica_set(document.item), document.place, None
+        with reading(document):
+            row = resolve_kind(item, place, defined)
+            if row is None:
+                resources.append(Resource.of(item, place))
+                kind = qualified_kind(item)
+                skipped[kind] = skipped.get(kind, 0) + 1
+                continue
+            found, place = _read_object(row, item, place, defined, excused)
+            warnings += _warnings_about(row, item, place)
+            if row is not KINDS.get(row.kind):
+                resources.append(Resource.of(item, document.place))
+            known = first.setdefault((found.kind, key_of(found)), found)
+            if known is not found and (
+                found.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
+                or (found.kind in _REPEATABLE_KINDS and known == found)
+            ):
+                continue  # files may repeat a Namespace; Events are listed in two API groups
+            _check_unique_name(found, place, seen)
+            obj = found
+        if obj is None or row is None:
             continue
-        obj, place = _read_object(row, item, place, defined, excused)
-        warnings += _warnings_about(row, item, place)
-        known = first.setdefault((obj.kind, key_of(obj)), obj)
-        if known is not obj and (
-            obj.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
-            or (obj.kind in _REPEATABLE_KINDS and known == obj)
-        ):
-            continue  # files may repeat a Namespace; Events are listed in two API groups
+        stood_in += item is not document.item
         objects.append(
             _with_min_replicas(obj, min_replicas.get(f"{obj.kind} {key_of(obj)}", 0))
             if min_replicas
@@ -247,26 +274,25 @@ def read_manifests_text(
                 continue
             if _has_field(item, path.split(".")):
                 ignored[path] = ignored.get(path, 0) + 1
-    check_unique_names(objects, places)
     return Manifests(
         tuple(objects),
         tuple(places),
         skipped,
         ignored,
-        len(texts),
         sized=frozenset(sized),
         promised=frozenset(name for item, _ in items for name in generated_secret_names(item)),
         stood_in=stood_in,
         warnings=tuple(warnings),
         resources=tuple(resources),
+        unread=tuple(invalid),
     )
 
 
 def read_built_in(item: Located, place: SourceLocation) -> tuple[Any, SourceLocation]:
     """Read one object of a built-in kind. Errors name the object that ``place`` names."""
-    row = _resolve_kind(item, place, {})
+    row = resolve_kind(item, place, {})
     if row is None:
-        raise place.error(f"expected a built-in kind, found {_qualified_kind(item)}")
+        raise place.error(f"expected a built-in kind, found {qualified_kind(item)}")
     try:
         obj, found = _read_object(row, item, place, {})
     except BadInput as error:
@@ -312,89 +338,16 @@ def _skip_reason(text: str, name: str) -> str | None:
     return "not a manifest: no document has a kind" if values else None
 
 
-def _expand_lists(
-    document: Located, place: SourceLocation, path: str = ""
-) -> Iterator[tuple[Located, SourceLocation]]:
-    """Yield the document, or each item if it is a list, with its location.
-
-    Lists have no name, so a named document is an object even if its kind is like ``AllowList``.
-    """
-    value = document.value
-    if not isinstance(value, dict):
-        message = (
-            "expected an object"
-            if path
-            else "expected an object with apiVersion, kind and metadata"
-        )
-        raise evolve(place, path=path, line=document.line).error(message)
-    kind, items = _string_of(value.get("kind")), value.get("items")
-    base = kind.removesuffix("List")
-    metadata = value.get("metadata")
-    named = metadata is not None and isinstance(metadata.value, dict) and "name" in metadata.value
-    if not kind.endswith("List") or (base and (items is None or named)):
-        yield document, evolve(place, path=path, line=document.line)
-        return
-    if items is None or not isinstance(items.value, list):
-        raise evolve(place, path="items").error("expected a list of objects")
-    for number, item in enumerate(items.value):
-        if base and isinstance(item.value, dict) and "kind" not in item.value:
-            inherited = {"kind": Located(base, item.line), "apiVersion": value.get("apiVersion")}
-            item = Located(
-                {**{k: v for k, v in inherited.items() if v is not None}, **item.value}, item.line
-            )
-        at = f"{path}.items[{number}]".lstrip(".")
-        yield from _expand_lists(item, place, at)
-
-
-def _string_of(given: Located | None) -> str:
-    return given.value if given is not None and isinstance(given.value, str) else ""
-
-
-def _qualified_kind(item: Located) -> str:
-    """Return the kind with its API group: ``Website.example.com``."""
-    group, slash, _ = _string_of(item.value.get("apiVersion")).rpartition("/")
-    kind = _string_of(item.value.get("kind"))
-    return f"{kind}.{group}" if slash and "." in group else kind
-
-
 def _find_custom_kinds(found: Sequence[tuple[Located, SourceLocation]]) -> Defined:
     """Return the custom kinds that CRDs among the manifests define."""
     defined: dict[tuple[str, str], Kind] = {}
     row = KINDS[CustomResourceDefinition.kind]
     for item, place in found:
-        type_meta = (_string_of(item.value.get("apiVersion")), _string_of(item.value.get("kind")))
+        type_meta = (string_of(item.value.get("apiVersion")), string_of(item.value.get("kind")))
         if type_meta == (row.api_version, row.kind):
-            definition, _ = _read_object(row, item, place, {})
-            defined.update(defined_kinds(definition))
+            with suppress(BadInput):  # it is reported when it is read as an object
+                defined.update(defined_kinds(_read_object(row, item, place, {})[0]))
     return defined
-
-
-def _resolve_kind(item: Located, place: SourceLocation, defined: Defined) -> Kind | None:
-    """Return the object's :class:`Kind`, or None if the model does not know the kind."""
-    kind, api = item.value.get("kind"), item.value.get("apiVersion")
-    if not _string_of(kind):
-        raise place.error("the field kind is missing; expected a kind such as Deployment")
-    if not _string_of(api):
-        raise place.error(
-            f"{_string_of(kind)}: the field apiVersion is missing; expected a version such as v1"
-        )
-    name, api_version = _string_of(kind), _string_of(api)
-    row = find_kind(api_version, name, defined)
-    if row is not None:
-        if api_version in row.gone:
-            at = evolve(place, line=api.line, path="apiVersion")
-            raise at.error(f"{name} is no longer served in {api_version}; use {row.api_version}")
-        return row
-    versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
-    if api_version in versions and name not in PODLESS_BUILTIN_KINDS:
-        at = evolve(place, line=kind.line, path="kind")
-        known = KINDS.get(name)
-        if known is not None:
-            raise at.error(
-                f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
-            )
-        raise at.error(f"unknown kind {name!r} in {api_version}{nearest(name, KINDS)}")
-    return None
 
 
 def _read_object(
@@ -408,7 +361,7 @@ def _read_object(
     metadata = item.value.get("metadata")
     name = ""
     if metadata is not None and isinstance(metadata.value, dict):
-        name = _string_of(metadata.value.get("name")) or _string_of(
+        name = string_of(metadata.value.get("name")) or string_of(
             metadata.value.get("generateName")
         )
     place = evolve(place, path="", object=f"{row.kind} {name}".strip(), tree=item)
@@ -418,7 +371,7 @@ def _read_object(
     data = item.plain()
     if row is KINDS.get(row.kind):
         _drop_empty_choices(data.get("spec"))
-    struct = openapi.struct_of(_string_of(item.value["apiVersion"]), row.kind)
+    struct = openapi.struct_of(string_of(item.value["apiVersion"]), row.kind)
     is_dumped = _has_field(item, ("metadata", "uid")) and _has_field(
         item, ("metadata", "resourceVersion")
     )
@@ -495,13 +448,17 @@ def check_unique_names(objects: Sequence[Any], places: Sequence[SourceLocation])
     """Raise ``BadInput`` if an object appears twice."""
     seen: dict[tuple[str, str, str], SourceLocation] = {}
     for obj, place in zip(objects, places, strict=True):
-        meta = obj.metadata
-        if not meta.name:
-            continue
-        first = seen.setdefault((obj.kind, meta.namespace, meta.name), place)
-        if first is not place:
-            raise evolve(place, path="metadata.name").error(
-                f"duplicate {obj.kind} {meta.name!r}; first defined in {first.file}, document "
-                f"{first.document}, line {first.line}; remove one of them, or compare two versions "
-                "with `wavetank check NEW --from OLD`"
-            )
+        _check_unique_name(obj, place, seen)
+
+
+def _check_unique_name(
+    obj: Any, place: SourceLocation, seen: dict[tuple[str, str, str], SourceLocation]
+) -> None:
+    meta = obj.metadata
+    first = seen.setdefault((obj.kind, meta.namespace, meta.name), place)
+    if meta.name and first is not place:
+        raise evolve(place, path="metadata.name").error(
+            f"duplicate {obj.kind} {meta.name!r}; first defined in {first.file}, document "
+            f"{first.document}, line {first.line}; remove one of them, or compare two versions "
+            "with `wavetank check NEW --from OLD`"
+        )

@@ -46,9 +46,9 @@ class Releases:
         repeated = {chart for (chart, _), names in instances.items() if len(names) > 1}
         self._names: dict[_Name, str] = {}
         latest = dict(first)
-        for name, place, labels, annotations in members:
+        for name, place, labels, notes in members:
             chart = _chart_of(place)
-            release = place.release or _marked_release(labels, annotations)
+            release = place.release or _marked_release(labels, notes)
             if not release and chart in repeated:  # unlabelled objects go with their neighbours
                 where = place.file, chart
                 latest[where] = labels.get(INSTANCE) or latest.get(where, chart)

@@ -2,21 +2,42 @@
 
 from __future__ import annotations
 
-from attrs import frozen
+from enum import Enum
 
-from wavetank.manifests.located_yaml import SourceLocation
+from attrs import evolve, field, frozen
+
+from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.located_yaml import LocatedError, SourceLocation
+from wavetank.support.errors import BadInput
+
+
+class Obstacle(Enum):
+    """Why something was not read.
+
+    - ``EXCLUDED``: the user said so.
+    - ``UNAVAILABLE``: it needs a download, a tool, a plugin or a secret. The result is undecided.
+    - ``FAILED``: it does not render, perhaps for lack of values. That is undecided too, but an
+      error in a change that causes it.
+    - ``INVALID``: it is bad input.
+    """
+
+    EXCLUDED = "excluded"
+    UNAVAILABLE = "unavailable"
+    FAILED = "failed"
+    INVALID = "invalid"
 
 
 @frozen
 class Unread:
-    """A release that was not rendered, or a document that is invalid.
+    """A release that was not rendered, or a file or document that is invalid.
 
     - ``title``: what it is: ``HelmRelease shop/web``, ``chart charts/web``, ``Secret shop/db``.
     - ``reason``, ``fix``: why it was not read, and what the user can do about it.
     - ``place``: where it is defined.
     - ``namespace``: where it installs its objects, or "" if that is unknown.
-    - ``is_invalid``: it is one document that a cluster rejects, and not a release.
+    - ``is_invalid``: it is one document that a cluster rejects, and not a release or a file.
     - ``digest``: changes whenever its definition does.
+    - ``message``: for bad input, the whole error message.
     """
 
     title: str
@@ -26,6 +47,23 @@ class Unread:
     namespace: str = ""
     is_invalid: bool = False
     digest: str = ""
+    obstacle: Obstacle = field(default=Obstacle.UNAVAILABLE, kw_only=True)
+    message: str = field(default="", kw_only=True)
+
+    @classmethod
+    def of_error(cls, file: str, error: BadInput, content: object = "") -> Unread:
+        """Return the record of a file, or of a part of it, that cannot be read or parsed."""
+        place, reason = SourceLocation(file, 1, 1), str(error).removeprefix(f"{file}: ")
+        if isinstance(error, LocatedError):
+            place, reason = error.place, ": ".join(filter(None, (error.place.path, error.problem)))
+        found = cls(f"file {file}", reason, place, digest=digest_of(content or reason))
+        return evolve(found, obstacle=Obstacle.INVALID, message=str(error))
+
+    @classmethod
+    def of_invalid(cls, document: Document, error: BadInput) -> Unread:
+        """Return the record of an object that a cluster rejects."""
+        found = cls.of_error(document.place.file, error, document.text)
+        return evolve(found, title=document.title, namespace=document.namespace, is_invalid=True)
 
     def may_supply(self, kind: str, namespace: str, name: str = "") -> bool:
         """Return whether it may contain such an object. Cluster-scoped ones have no namespace."""

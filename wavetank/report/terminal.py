@@ -20,6 +20,7 @@ from wavetank.report.step_text import (
 )
 from wavetank.runs.calm import CalmResult
 from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.support.log_commands import escape_log_commands
 from wavetank.traces.replay import ReplayStep, defect_of, level_label_of, replay_steps
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import needed_extensions
@@ -55,7 +56,7 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
         *format_configuration(trace),
         *steps,
         f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:",
-        *(f"    {sentence}" for sentence in trace.evidence),
+        *(f"    {escape_log_commands(sentence)}" for sentence in trace.evidence),
         *([] if trace.verdict == "held" else [f"  level: {level_label_of(trace)}"]),
     ]
 

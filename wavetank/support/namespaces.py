@@ -22,14 +22,19 @@ def current_namespace() -> str:
     return _current.get()
 
 
+def check_namespace(name: str | None, origin: str) -> None:
+    """Raise ``BadInput`` for an invalid name. ``origin`` says where the user gave it."""
+    if name and not _DNS_LABEL.fullmatch(name):
+        raise BadInput(
+            f"{origin} {truncate_name(name)!r}: expected at most 63 lowercase letters, digits "
+            "and hyphens, starting and ending with a letter or digit"
+        )
+
+
 @contextmanager
 def default_namespace(name: str | None) -> Iterator[None]:
     """Within the block, read objects without a namespace into ``name``. None changes nothing."""
-    if name and not _DNS_LABEL.fullmatch(name):
-        raise BadInput(
-            f"--namespace {truncate_name(name)!r}: expected at most 63 lowercase letters, digits "
-            "and hyphens, starting and ending with a letter or digit"
-        )
+    check_namespace(name, "--namespace")
     token = _current.set(name or current_namespace())
     try:
         yield

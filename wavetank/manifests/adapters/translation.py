@@ -9,7 +9,8 @@ from attrs import evolve
 
 from wavetank.extensions.validation import error_location
 from wavetank.manifests.adapters import Adapter, Inputs, Replace, adapter_for
-from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.documents import relocate
+from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import Manifests, read_built_in
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.model.api.objects import encode_object
@@ -123,19 +124,7 @@ def _read(manifest: Mapping[str, Any], origin: Resource) -> _Entry:
     """Read a yielded manifest. Its name and namespace default to those of its origin."""
     given = manifest.get("metadata") or {}
     data = {**manifest, "metadata": {"name": origin.name, "namespace": origin.namespace, **given}}
-    return read_built_in(_located(data, origin.place.tree, origin.place.line), origin.place)
-
-
-def _located(value: Any, like: Located | None, line: int) -> Located:
-    """Give each field the line of the same field in ``like``, or else that of its parent."""
-    line, parts = (line, None) if like is None else (like.line, like.value)
-    if isinstance(value, Mapping):
-        fields = parts if isinstance(parts, dict) else {}
-        return Located({k: _located(v, fields.get(k), line) for k, v in value.items()}, line)
-    if isinstance(value, list | tuple):
-        items = dict(enumerate(parts if isinstance(parts, list) else ()))
-        return Located([_located(each, items.get(n), line) for n, each in enumerate(value)], line)
-    return Located(value, line)
+    return read_built_in(relocate(data, origin.place.tree, origin.place.line), origin.place)
 
 
 def _retargeted(obj: Any, scaled: Mapping[str, StandIn]) -> Any:

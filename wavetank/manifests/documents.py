@@ -1,0 +1,154 @@
+"""Splits manifest text into documents, one for each object, before they are decoded."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from hashlib import sha256
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.manifests.helm_sources import HelmSources
+from wavetank.manifests.located_yaml import Located, SourceLocation, Warn, parse_documents
+from wavetank.model.api.rows import KINDS
+from wavetank.support.namespaces import current_namespace
+
+ENCRYPTED = "ENC["
+"""How a value starts that SOPS has encrypted."""
+
+
+@frozen(eq=False)
+class Document:
+    """One object of the input as it is written, with its location."""
+
+    item: Located
+    place: SourceLocation
+
+    def get(self, path: str, default: Any = "") -> Any:
+        """Return the value at a dotted path, or ``default`` if it is unset or of another type."""
+        found: Any = self.item
+        for name in path.split("."):
+            found = found.value.get(name) if found and isinstance(found.value, dict) else None
+        return found.plain() if found and isinstance(found.value, type(default)) else default
+
+    @property
+    def kind(self) -> str:
+        """The kind with its API group, unless that is built in: ``Website.example.com``."""
+        kind, group = self.get("kind"), self.get("apiVersion").rpartition("/")[0]
+        return str(kind if "." not in group or self.is_built_in else f"{kind}.{group}")
+
+    @property
+    def is_built_in(self) -> bool:
+        """Whether the model knows its kind."""
+        row, group = KINDS.get(self.get("kind")), self.get("apiVersion").rpartition("/")[0]
+        return row is not None and ("." not in group or group.endswith(".k8s.io"))
+
+    @property
+    def name(self) -> str:
+        """Its name, or the prefix of the name that is generated."""
+        return str(self.get("metadata.name") or self.get("metadata.generateName"))
+
+    @property
+    def namespace(self) -> str:
+        """Its namespace, or "" for a built-in kind that has none."""
+        if self.is_built_in and not KINDS[self.kind].namespaced:
+            return ""
+        return self.get("metadata.namespace") or current_namespace()
+
+    @cached_property
+    def title(self) -> str:
+        """The kind and key: ``Service shop/web``."""
+        return f"{self.get('kind')} {'/'.join(filter(None, (self.namespace, self.name)))}"
+
+    @cached_property
+    def text(self) -> str:
+        """Its content as JSON, without comments, layout or the order of keys."""
+        return json.dumps(self.item.plain(), sort_keys=True, default=str)
+
+
+def digest_of(*parts: object) -> str:
+    """Return a digest of bytes, and of values whose ``repr`` is stable."""
+    digest = sha256()
+    for part in parts:
+        content = part if isinstance(part, bytes) else ascii(part).encode()
+        digest.update(b"%d:" % len(content) + content)
+    return digest.hexdigest()[:24]
+
+
+def split_documents(name: str, text: str, warn: Warn = lambda warning: None) -> Iterator[Document]:
+    """Yield the objects of a text, with lists expanded. Raises ``BadInput``."""
+    sources, first = HelmSources(text), getattr(text, "line", 1)
+    for number, document in parse_documents(text, name, warn):
+        for item, place in _expand_lists(document, SourceLocation(name, number, document.line)):
+            template = sources.template_at(place.line - first + 1)
+            yield Document(_without_sops(item), evolve(place, template=template))
+
+
+def _without_sops(item: Located) -> Located:
+    """Return an object that SOPS has encrypted with its keys, and placeholders for their values."""
+    fields = dict(item.value)
+    if "sops" not in fields or not isinstance(fields.pop("sops").value, dict):
+        return item
+    for name, blank in (("data", "e30="), ("stringData", "{}")):
+        if string_of(fields.get("kind")) == "Secret" and name in fields:
+            values = fields[name].value
+            if isinstance(values, dict):
+                values = {
+                    key: Located(blank, each.line) if string_of(each)[:4] == ENCRYPTED else each
+                    for key, each in values.items()
+                }
+                fields[name] = Located(values, fields[name].line)
+    return Located(fields, item.line)
+
+
+def relocate(value: Any, like: Located | None, line: int) -> Located:
+    """Give each field the line of the same field in ``like``, or else that of its parent."""
+    line, parts = (line, None) if like is None else (like.line, like.value)
+    if isinstance(value, Mapping):
+        fields = parts if isinstance(parts, dict) else {}
+        return Located({k: relocate(v, fields.get(k), line) for k, v in value.items()}, line)
+    if isinstance(value, list | tuple):
+        items = dict(enumerate(parts if isinstance(parts, list) else ()))
+        return Located([relocate(each, items.get(n), line) for n, each in enumerate(value)], line)
+    return Located(value, line)
+
+
+def _expand_lists(
+    document: Located, place: SourceLocation, path: str = ""
+) -> Iterator[tuple[Located, SourceLocation]]:
+    """Yield the document, or each item if it is a list, with its location.
+
+    Lists have no name, so a named document is an object even if its kind is like ``AllowList``.
+    """
+    value = document.value
+    if not isinstance(value, dict):
+        message = (
+            "expected an object"
+            if path
+            else "expected an object with apiVersion, kind and metadata"
+        )
+        raise evolve(place, path=path, line=document.line).error(message)
+    kind, items = string_of(value.get("kind")), value.get("items")
+    base = kind.removesuffix("List")
+    metadata = value.get("metadata")
+    named = metadata is not None and isinstance(metadata.value, dict) and "name" in metadata.value
+    if not kind.endswith("List") or (base and (items is None or named)):
+        yield document, evolve(place, path=path, line=document.line)
+        return
+    if items is None or not isinstance(items.value, list):
+        raise evolve(place, path="items").error("expected a list of objects")
+    for number, item in enumerate(items.value):
+        if base and isinstance(item.value, dict) and "kind" not in item.value:
+            inherited = {"kind": Located(base, item.line), "apiVersion": value.get("apiVersion")}
+            item = Located(
+                {**{k: v for k, v in inherited.items() if v is not None}, **item.value}, item.line
+            )
+        at = f"{path}.items[{number}]".lstrip(".")
+        yield from _expand_lists(item, place, at)
+
+
+def string_of(given: Located | None) -> str:
+    """Return the value if it is a string, else ""."""
+    return given.value if given is not None and isinstance(given.value, str) else ""

@@ -1,0 +1,70 @@
+"""Finds the kind that a manifest names, and rejects an ``apiVersion`` that no cluster serves."""
+
+from __future__ import annotations
+
+from difflib import SequenceMatcher
+
+from attrs import evolve
+
+from wavetank.manifests.documents import string_of
+from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS
+from wavetank.model.api.causes import nearest
+from wavetank.model.api.kinds import find_kind
+from wavetank.model.api.objects import Defined
+from wavetank.model.api.rows import KINDS, Kind
+
+GROUPS_WITHOUT_DOT = ("", "apps", "autoscaling", "batch", "extensions", "policy")
+"""Only built-in API groups lack a dot, because a CRD's group must have one."""
+
+MIN_MISSPELLING_RATIO = 0.9
+
+
+def qualified_kind(item: Located) -> str:
+    """Return the kind with its API group: ``Website.example.com``."""
+    group, slash, _ = string_of(item.value.get("apiVersion")).rpartition("/")
+    kind = string_of(item.value.get("kind"))
+    return f"{kind}.{group}" if slash and "." in group else kind
+
+
+def resolve_kind(item: Located, place: SourceLocation, defined: Defined) -> Kind | None:
+    """Return the object's :class:`Kind`, or None if the model does not know the kind."""
+    kind, api = item.value.get("kind"), item.value.get("apiVersion")
+    if not string_of(kind):
+        raise place.error("the field kind is missing; expected a kind such as Deployment")
+    if not string_of(api):
+        raise place.error(
+            f"{string_of(kind)}: the field apiVersion is missing; expected a version such as v1"
+        )
+    name, api_version = string_of(kind), string_of(api)
+    row = find_kind(api_version, name, defined)
+    if row is not None:
+        if api_version in row.gone:
+            at = evolve(place, line=api.line, path="apiVersion")
+            raise at.error(f"{name} is no longer served in {api_version}; use {row.api_version}")
+        return row
+    versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
+    if api_version in versions and name not in PODLESS_BUILTIN_KINDS:
+        at = evolve(place, line=kind.line, path="kind")
+        known = KINDS.get(name)
+        if known is not None:
+            raise at.error(
+                f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
+            )
+        raise at.error(f"unknown kind {name!r} in {api_version}{nearest(name, KINDS)}")
+    _check_group(name, api_version, evolve(place, line=api.line, path="apiVersion"))
+    return None
+
+
+def _check_group(kind: str, api_version: str, place: SourceLocation) -> None:
+    """Raise ``BadInput`` unless a CRD, or another Kubernetes release, may serve the kind."""
+    group, _, version = api_version.rpartition("/")
+    problem, known = f'no matches for kind "{kind}" in version "{api_version}"', KINDS.get(kind)
+    if known is not None:
+        own = known.api_version.rpartition("/")[0]
+        is_preview = group == own and ("alpha" in version or "beta" in version)
+        is_near = SequenceMatcher(None, group[:100], own).ratio() >= MIN_MISSPELLING_RATIO
+        if "." not in group or (not is_preview and (is_near or group.endswith(".k8s.io"))):
+            raise place.error(f"{problem}; use {known.api_version}")
+    elif "." not in group and group not in GROUPS_WITHOUT_DOT:
+        raise place.error(f"{problem}; the API group of a custom resource contains a dot")
