@@ -13,6 +13,7 @@ from wavetank.manifests import adapters
 REGISTRIES = {
     "wavetank.worlds": ("_worlds", "_world_locations", "_rules", "_controllers"),
     "wavetank.extensions": ("_loaded", "_module_names"),
+    "wavetank.operators.mocks": ("_mocks",),
     "wavetank.defects.bank": ("_user_defects",),
     "wavetank.proofs.catalogue": ("_user_proofs",),
     "wavetank.traces.machines": ("_machines",),

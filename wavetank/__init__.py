@@ -362,6 +362,10 @@ if TYPE_CHECKING:
     from wavetank.traces.replay import replay as replay
     from wavetank.traces.replay import ReplayResult as ReplayResult
     from wavetank.serve.cluster import serving as serving
+    from wavetank.operators.mocks import mock_http as mock_http
+    from wavetank.operators.mocks import mock_exec as mock_exec
+    from wavetank.operators.mocks import MockRequest as MockRequest
+    from wavetank.operators.mocks import MockCommand as MockCommand
     from wavetank.serve.cluster import Cluster as Cluster
     from wavetank.checks.runner import check as check
     from wavetank.checks.runner import CheckResult as CheckResult

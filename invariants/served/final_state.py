@@ -16,6 +16,7 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.object_diff import desired_state
 from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.json_text import json_value
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.objects import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
@@ -28,6 +29,8 @@ IGNORED_KINDS = ("Event", "IPAddress", "Lease", "RangeAllocation")
 
 UID_PATTERN = re.compile(r"uid-\d+")
 """The format of the UIDs that the model's API servers assign."""
+
+MOCK_STATE = "mock state"
 
 ANY = "<any value>"
 OPTIONAL = "<any value, or none>"
@@ -98,8 +101,13 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
             notes = meta.annotations.items()
             kept = {key: text for key, text in notes if not _BOOKKEEPING_ANNOTATION.search(key)}
             content = {"labels": dict(meta.labels), "annotations": kept, **desired_state(data)}
-        entries.append([stable(object_name(obj)), _map_strings(content, stable)])
+        entries.append([stable(object_name(obj)), map_strings(content, stable)])
     return entries
+
+
+def mock_entries(plane: ControlPlane, state: str) -> Entries:
+    """Return the entry for the state of the user's mocks, which is JSON, or "" without mocks."""
+    return [[MOCK_STATE, map_strings(json_value(state), _stabilizer(plane))]] if state else []
 
 
 def cluster_outcome(plane: ControlPlane) -> Entries:
@@ -124,7 +132,7 @@ def cluster_outcome(plane: ControlPlane) -> Entries:
             "scheduled": obj.kind == "Pod" and bool(obj.spec.node_name),
         }
         decided = {key: value for key, value in content.items() if value}
-        entries.append([stable(object_name(obj)), _map_strings(decided, stable)])
+        entries.append([stable(object_name(obj)), map_strings(decided, stable)])
     return entries
 
 
@@ -157,11 +165,12 @@ def _is_revision_history(obj: Any) -> bool:
     return bool(obj.kind == "ControllerRevision")
 
 
-def _map_strings(data: Any, change: Callable[[str], str]) -> Any:
+def map_strings(data: Any, change: Callable[[str], str]) -> Any:
+    """Return JSON data with every key and string changed."""
     if isinstance(data, dict):
-        return {change(key): _map_strings(value, change) for key, value in data.items()}
+        return {change(key): map_strings(value, change) for key, value in data.items()}
     if isinstance(data, list):
-        return [_map_strings(item, change) for item in data]
+        return [map_strings(item, change) for item in data]
     return change(data) if isinstance(data, str) else data
 
 

@@ -19,6 +19,7 @@ from wavetank.invariants.served.final_state import UID_PATTERN as UID_PATTERN
 from wavetank.invariants.served.final_state import (
     describe_final_differences,
     final_state,
+    mock_entries,
     object_name,
 )
 from wavetank.model.api.custom import CustomResource
@@ -27,7 +28,7 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.objects import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.operators import OPERATOR, LeftAlone
+from wavetank.model.cluster.operators import OPERATOR, LeftAlone, MockStateRecorded
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
@@ -59,6 +60,14 @@ def made_for_custom_resources(
         return record_creation(made, seen)
     is_first = isinstance(seen.obj, CustomResource) and seen.by != OPERATOR
     return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_first else made
+
+
+@ghost("served", start=lambda plane: "", sees=(MockStateRecorded,))
+def state_of_the_mocks(
+    state: str, before: ControlPlane, seen: MockStateRecorded, after: ControlPlane
+) -> str:
+    """The final state of the user's mocks as JSON, or "" if there are none."""
+    return seen.state
 
 
 def record_creation(made: CreatedByUid, seen: ApiEvent) -> CreatedByUid:
@@ -137,7 +146,7 @@ def operator_eventually_stops_writing(
     "served",
     source="Sieve, OSDI 2022, section 4.3",
     sees=(LeftAlone,),
-    ghosts=(made_by_the_operator,),
+    ghosts=(made_by_the_operator, state_of_the_mocks),
 )
 def operator_converges_to_fault_free_state(
     before: ControlPlane,
@@ -145,13 +154,15 @@ def operator_converges_to_fault_free_state(
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
     made: CreatedByUid,
+    mocks: str = "",
 ) -> Iterator[str]:
     """After the faults stop, the cluster converges to the same state as in a fault-free run."""
     for seen in observed:
         expected: Any = json_value(seen.undisturbed) if seen.undisturbed else None
         if isinstance(expected, list):
             names = {name for name, _ in expected}
-            yield from describe_final_differences(expected, final_state(after, made, names))
+            found = final_state(after, made, names) + mock_entries(after, mocks)
+            yield from describe_final_differences(expected, found)
         elif expected is not None:  # older traces store a map, without the status
             yield from _describe_differences(expected, summarize_operator_objects(after, made))
 

@@ -53,10 +53,41 @@ class LeftAlone(Observation):
         return f"the operator {status}"
 
 
+@frozen
+class UseMock(Action):
+    """The operator makes the ``call`` to a user's mock, or a run ends with the mocks in ``state``.
+
+    The state is JSON. The action changes nothing in the cluster.
+    """
+
+    call: str
+    state: str = ""
+
+    def sentence(self) -> str:
+        return f"the operator {self.call}" if self.call else "the state of the mocks is recorded"
+
+
+@frozen
+class MockStateRecorded(Observation):
+    """The ``state`` of the user's mocks at the end of a run, as JSON."""
+
+    state: str
+
+    def sentence(self) -> str:
+        return f"the state of the mocks is {self.state}"
+
+
+def _use_mock(plane: ControlPlane, action: UseMock) -> Transition[ControlPlane]:
+    return Transition(plane, (MockStateRecorded(action.state),) if action.state else ())
+
+
 def _left_alone(plane: ControlPlane, action: LeaveAlone) -> Transition[ControlPlane]:
     return Transition(plane, (LeftAlone(action.seconds, action.writes, action.undisturbed),))
 
 
 def operator_rules() -> tuple[Rule[ControlPlane], ...]:
-    """Return the rule for :class:`LeaveAlone`, which no driver generates."""
-    return (Rule(LeaveAlone, _left_alone, lambda plane: ((), (), ())),)
+    """Return the rules for :class:`LeaveAlone` and :class:`UseMock`, which no driver generates."""
+    return (
+        Rule(LeaveAlone, _left_alone, lambda plane: ((), (), ())),
+        Rule(UseMock, _use_mock, lambda plane: ((), ())),
+    )

@@ -3,11 +3,14 @@
 import os
 import socket
 import sys
+from textwrap import dedent
 
 import pytest
 
 from tests.operators.support import MAPS, after_creation, hunt_for, on_write, story_of
 from wavetank.hunts.budget import Budget
+from wavetank.serve.fault_schedule import FaultSchedule
+from wavetank.support.errors import BadInput
 
 PUBLISH = """
 def reconcile(site):
@@ -166,3 +169,53 @@ def probe():
     hunt = hunt_for(tmp_path, source + PUBLISH)
     assert result_of(after_creation(hunt)) == ("fast", False)
     assert result_of(after_creation(hunt, on_write("no request", "lost"))) == ("fast", True)
+
+
+def _load(tmp_path, source):
+    """Return the outcome of a run of this whole program."""
+    hunt = hunt_for(tmp_path, "")
+    (tmp_path / "my_operator.py").write_text(dedent(source))
+    return hunt.runner.run(hunt.config, (), FaultSchedule(given=()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("registry", "entry_point"),
+    [("kopf.OperatorRegistry()", "the __main__ block"), ("None", "kopf's default registry")],
+)
+def test_a_stray_kopf_handler_does_not_replace_a_program(tmp_path, registry, entry_point):
+    (tmp_path / "kopf.py").write_text(
+        "import asyncio\nfrom unittest.mock import Mock\n"
+        "get_default_registry = OperatorRegistry = Mock\n"
+        "async def operator(**_): await asyncio.sleep(9999)"
+    )
+    source = f"""
+    import kopf, time
+    registry = {registry}
+    if __name__ == "__main__":
+        time.sleep(9999)
+    """
+    assert entry_point in _load(tmp_path, source).entry_point
+
+
+@pytest.mark.slow
+def test_uvloop_and_select_run_on_simulated_time(tmp_path, monkeypatch):
+    (tmp_path / "uvloop.py").write_text("raise ImportError('the real one')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    source = """
+    import asyncio, os, select, time, uvloop
+    def main():
+        uvloop.run(asyncio.sleep(50))
+        select.select([os.pipe()[0]], [], [], 50)
+        print(round(time.monotonic() - began))
+        time.sleep(9999)
+    began = time.monotonic()
+    """
+    assert _load(tmp_path, source).output == ("100",)
+
+
+@pytest.mark.slow
+def test_an_operator_that_blocks_outside_the_scheduler_is_reported(tmp_path, monkeypatch):
+    monkeypatch.setattr("wavetank.operators.fork_server.MAX_BLOCKED_S", 0.2)
+    with pytest.raises(BadInput, match=r"is blocked at \S*my_operator\.py:3 in a call that is not"):
+        _load(tmp_path, "import os\ndef main():\n    os.read(os.pipe()[0], 1)")

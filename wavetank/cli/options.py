@@ -298,10 +298,13 @@ def warn_of_unused_extensions(options: argparse.Namespace, layer: Model[Any]) ->
     from wavetank.defects.bank import defect_named, is_user_defect
     from wavetank.extensions import why_unused
     from wavetank.manifests.adapters import has_user_adapters
+    from wavetank.operators.mocks import has_mocks
 
     defect = getattr(options, "defect", None)
     if has_user_adapters() or (defect and is_user_defect(defect_named(defect))):
         return  # these may come from any of the files
+    if has_mocks() and layer.name == "served":
+        return
     for name in options.extensions:
         if why := why_unused(name, layer):
             warn(f"--with {name}: nothing in it applies to the {layer.name} model: {why}")

@@ -30,10 +30,12 @@ from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.work import Restart
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
+from wavetank.operators.mock_calls import MockCalls
 from wavetank.operators.request_text import (
     changed_fields,
     describe_changes,
     describe_missing,
+    describe_unanswered,
     describe_write,
     is_bookkeeping,
     is_kopf_state,
@@ -101,6 +103,7 @@ class OperatorCluster:
         self.fate, self.clock, self.quiet_period = fate, clock, quiet_period
         self.session = Session(_with_spare_servers(Same(config)))
         self.session.alter = self._altered
+        self.mocks = MockCalls(self)
         self.log: list[str] = []
         self.story: list[tuple[float, str]] = []
         self.made: CreatedByUid = FrozenMap()
@@ -131,6 +134,8 @@ class OperatorCluster:
         The caller delays the response for ``slow``, and kills the operator instead of responding
         for ``killed`` and ``elsewhere``. All other faults have been applied.
         """
+        if (mocked := self.mocks.respond(request)) is not None:
+            return mocked
         path = request.target.partition("?")[0]
         is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
         request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
@@ -155,7 +160,7 @@ class OperatorCluster:
         if is_needed and (name := describe_missing(request, self._rows())):
             self._not_found[name] = self.clock()
         if code == 501:  # exec, logs, port forwarding
-            self.note_refusal(f"use the subresource {path.rpartition('/')[2]}")
+            self.note_refusal(describe_unanswered(path))
         if fault is not None and fault.what == "elsewhere":
             self._server = lagging_server(fault.seconds)
         return answer, fault
@@ -310,7 +315,8 @@ class OperatorCluster:
 
         By default these are the objects that the operator has updated.
         """
-        return final_state(self.session.plane, self.made, self.changed if also is None else also)
+        names = self.changed if also is None else also
+        return final_state(self.session.plane, self.made, names) + self.mocks.entries()
 
     def present(self) -> dict[str, Any]:
         """Return the operator's objects that currently exist."""
@@ -321,6 +327,7 @@ class OperatorCluster:
 
         The user's own ``eventually`` invariants must also be satisfied by now.
         """
+        self.mocks.record_state()
         run = self.session.run
         run.step(LeaveAlone(int(self.quiet_period), self.recent_writes, undisturbed))
         unmet = tuple(

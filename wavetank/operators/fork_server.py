@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -14,10 +15,13 @@ from importlib.util import find_spec
 from pathlib import Path
 from select import select
 from shutil import rmtree
+from time import sleep
 from typing import Any
 
 import wavetank
 from wavetank.model.worlds.served import BEGINS
+from wavetank.operators.mocks import HTTP, has_mocks
+from wavetank.operators.process.group import sleeping_members
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.sandbox.channel import Channel
 from wavetank.operators.sandbox.libraries import Imports
@@ -27,6 +31,15 @@ from wavetank.support.errors import BadInput
 
 UNRESPONSIVE_AFTER_S = 300
 """Real seconds after which an operator that neither finishes computing nor waits is given up."""
+
+MAX_BLOCKED_S = 2.0
+"""Real seconds for which one operator process may sleep outside the simulated scheduler.
+
+Time in which it computes, or waits for a CPU or a disk, does not count.
+"""
+
+_SAMPLE_S = 0.1
+_SANDBOX = str(Path(__file__).with_name("sandbox"))
 
 MAX_OUTPUT_BYTES = 64 * 1024
 """How much of the end of the operator's output is kept for each run."""
@@ -90,6 +103,7 @@ class ForkServer:
         )
         for each in theirs:
             os.close(each)
+        self._pid, self._blocked = process.pid, 0.0
         self.channel = Channel(reading, writing)
         self.close = weakref.finalize(
             self, _stop, os.getpid(), process, (reading, writing, self._output), folder
@@ -99,15 +113,23 @@ class ForkServer:
     def fork(self, now: float, seed: str) -> None:
         """Start an operator process at the simulated time ``now``."""
         libraries, self.libraries = self.libraries, []
-        self.channel.send(now, seed, libraries)
+        self._blocked = 0.0
+        self.channel.send(now, seed, libraries, has_mocks(HTTP))
 
     def receive(self) -> Any:
         """Return the next message. Raises ``BadInput`` if none comes."""
-        if not select([self.channel.reading], [], [], UNRESPONSIVE_AFTER_S)[0]:
-            raise BadInput(
-                f"{self._name}: the operator has been blocked for {UNRESPONSIVE_AFTER_S} s in a "
-                "call that is not simulated, such as select() or a lock of a C extension"
-            )
+        waited = 0.0
+        while not select([self.channel.reading], [], [], _SAMPLE_S)[0]:
+            waited += _SAMPLE_S
+            sleepers = sleeping_members(self._pid)
+            if sleepers and not select([self.channel.reading], [], [], 0)[0]:
+                self._blocked += _SAMPLE_S
+            if self._blocked >= MAX_BLOCKED_S or waited >= UNRESPONSIVE_AFTER_S:
+                raise BadInput(
+                    f"{self._name}: the operator is blocked{self._place(sleepers)} in a call that "
+                    "is not simulated, such as an event loop or a lock of a C extension; use "
+                    "asyncio or threading there, or test it as a command: --operator -- COMMAND"
+                )
         try:
             return self.channel.receive()
         except EOFError:
@@ -115,6 +137,23 @@ class ForkServer:
             raise BadInput(
                 f"{self._name}: the operator's fork server ended unexpectedly{last}"
             ) from None
+
+    def _place(self, processes: list[int]) -> str:
+        """Return `` at FILE:LINE`` for the thread that does not wait in the scheduler, or ""."""
+        self.take_output()
+        with suppress(OSError, ValueError):
+            os.kill(max(processes, key=lambda each: each != self._pid), signal.SIGUSR2)
+        dump = ""
+        for _ in range(50):
+            sleep(_SAMPLE_S)
+            if not (more := "\n".join(self.take_output())) and dump:
+                break
+            dump += more
+        for file, line in re.findall(r'first\):\s+File "(.+?)", line (\d+)', dump):
+            if not file.startswith(_SANDBOX):
+                short = file.rpartition(f"-packages{os.sep}")[2]
+                return f" at {short.removeprefix(f'{Path.cwd()}{os.sep}')}:{line}"
+        return ""
 
     def take_output(self) -> tuple[str, ...]:
         """Return the last lines that the operator has printed since the previous call."""

@@ -29,6 +29,7 @@ class OperatorRun:
     - ``said``: the warnings that the operator logged.
     - ``ended``: one reason for each time the operator exited on its own.
     - ``output``: the last lines that a Python operator printed.
+    - ``entry_point``: the part of a Python operator that was run.
     """
 
     tank: OperatorCluster = field(repr=False)
@@ -38,6 +39,7 @@ class OperatorRun:
     said: tuple[str, ...] = field(repr=False)
     ended: tuple[str, ...]
     output: tuple[str, ...] = field(default=(), repr=False)
+    entry_point: str = field(default="", kw_only=True)
 
     @property
     def digest(self) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -56,6 +57,13 @@ def describe_missing(request: IncomingRequest, rows: Mapping[str, Kind]) -> str 
     if row is not None and len(parts) > 1:
         return f"{row.kind} {namespace}{parts[1]}"
     return f"Namespace {namespace[:-1]}" if row is not None and namespace else None
+
+
+def describe_unanswered(path: str) -> str:
+    """Describe a request that got HTTP 501: ``use the subresource exec of pods/db-0``."""
+    found = re.search(r"/(pods|services|nodes)/([^/]+)/([^/]+)", path)
+    part = f"{found[3]} of {found[1]}/{found[2]}" if found else path.rpartition("/")[2]
+    return f"use the subresource {part}"
 
 
 def format_names(names: Sequence[str]) -> str:

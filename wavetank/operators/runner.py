@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import signal
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import lru_cache
 from itertools import count
 from math import inf
@@ -19,11 +19,13 @@ from attrs import frozen
 
 from wavetank.operators.fork_server import ForkServer
 from wavetank.operators.interface import OperatorRun as OperatorRun
+from wavetank.operators.mock_calls import addressed
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.simulation import OperatorSimulation
 from wavetank.operators.transport import ServerConnection
 from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.fault_schedule import FaultSchedule
+from wavetank.serve.handler import IncomingRequest
 from wavetank.serve.wire import BadRequestError
 from wavetank.support.errors import BadInput
 
@@ -87,6 +89,7 @@ def run_operator(
         tuple(supervisor.warnings),
         tuple(supervisor.exit_reasons),
         server.take_output(),
+        entry_point=supervisor.entry_point,
     )
 
 
@@ -97,6 +100,7 @@ class _Supervisor:
         self._server, self._tank = server, tank
         self.warnings: list[str] = []
         self.exit_reasons: list[str] = []
+        self.entry_point = ""
         self._connections: dict[int, ServerConnection] = {}
         self._deliveries: list[tuple[int, bytes | None]] = []
 
@@ -148,6 +152,13 @@ class _Supervisor:
                     self._tank.note_error(raised)
                 elif is_error:
                     self._tank.tell(f"the operator logs an error: {message}")
+            case "connect", number, host, port:
+                origin = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+                self._open(number, lambda talk, sent: self._tank.ask(talk, addressed(sent, origin)))
+                if not self._tank.mocks.accepts(host, port):
+                    self._connections[number].end()
+            case "entry", entry_point:
+                self.entry_point = entry_point
             case "refused", attempt:
                 self._tank.note_refusal(attempt)
             case "imported", batches:
@@ -157,13 +168,18 @@ class _Supervisor:
             case "invalid" | "exit", reason:
                 self._exit(reason)
 
+    def _open(self, number: int, ask: Callable[[ServerConnection, IncomingRequest], None]) -> None:
+        self._connections[number] = ServerConnection(
+            ask,
+            lambda content: self._deliveries.append((number, content)),
+            lambda: self._deliveries.append((number, None)),
+        )
+
     def _receive(self, number: int, data: bytes) -> None:
         if number not in self._connections:
-            self._connections[number] = ServerConnection(
-                self._tank.ask,
-                lambda content: self._deliveries.append((number, content)),
-                lambda: self._deliveries.append((number, None)),
-            )
+            self._open(number, self._tank.ask)
+        if self._connections[number].is_closed:
+            return
         try:
             self._connections[number].receive(data)
         except BadRequestError as error:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 
 from wavetank.compat.imports import warn_deprecated
@@ -15,6 +16,7 @@ from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.cluster import BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX
 from wavetank.operators.cluster import OperatorCluster
+from wavetank.operators.exec_streams import open_stream
 from wavetank.operators.timer_queue import TimerQueue
 from wavetank.operators.transport import ServerConnection
 from wavetank.operators.user_operations import UserOperation
@@ -177,6 +179,8 @@ class OperatorSimulation(OperatorCluster):
             self.agenda.after(0, self._spread)
             if answer.seconds:
                 self.agenda.after(answer.seconds, lambda: self._end(answer.watch, talk))
+        elif answer.code == HTTPStatus.SWITCHING_PROTOCOLS:
+            open_stream(talk, request, answer, self.ask, self.agenda)
         elif fault is not None and fault.what in ("killed", "elsewhere"):
             self.kill(fault.seconds if fault.what == "killed" else 1)
         else:

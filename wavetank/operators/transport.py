@@ -10,7 +10,13 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from wavetank.serve.handler import IncomingRequest, ServerResponse
-from wavetank.serve.wire import RequestParser, encode_chunk, encode_response, encode_stream_head
+from wavetank.serve.wire import (
+    RequestParser,
+    encode_chunk,
+    encode_head,
+    encode_response,
+    encode_stream_head,
+)
 
 
 class ServerConnection:
@@ -29,10 +35,14 @@ class ServerConnection:
     ) -> None:
         self._requests = RequestParser()
         self._ask, self._send, self._close = ask, send, close
+        self._upgraded: Callable[[bytes], None] | None = None
         self.is_closed = False
 
     def receive(self, data: bytes) -> None:
         """Accept bytes from the client."""
+        if self._upgraded is not None:
+            self._upgraded(data)
+            return
         self._requests.receive(data)
         request = self._requests.next()
         if request is not None:
@@ -43,6 +53,16 @@ class ServerConnection:
         if not self.is_closed:
             self._send(encode_response(answer, keeps=False))
             self.end()
+
+    def upgrade(self, answer: ServerResponse, receive: Callable[[bytes], None]) -> None:
+        """Send the head of a response, and pass all further bytes of the client to ``receive``."""
+        self._upgraded = receive
+        self.write(encode_head(answer.code, answer.headers, keeps=True))
+
+    def write(self, data: bytes) -> None:
+        """Send bytes on an upgraded connection."""
+        if data and not self.is_closed:
+            self._send(data)
 
     def begin(self) -> None:
         """Send the headers of a streaming watch response."""

@@ -208,7 +208,9 @@ def enumerate_single_faults(
 
 def inapplicable_faults(shape: str) -> Iterator[str]:
     """Yield the fault types that cannot apply to requests of this shape."""
-    if not shape.startswith(("PUT", "PATCH")):
+    if "://" in shape:  # a call to a mock
+        yield from ("conflict", "elsewhere")
+    elif not shape.startswith(("PUT", "PATCH")):
         yield "conflict"
     if "?watch" not in shape:
         yield "unstreamed"

@@ -98,7 +98,8 @@ class RequestParser:
 _REASONS = {code.value: code.phrase for code in HTTPStatus}
 
 
-def _encode_head(code: int, headers: tuple[tuple[str, str], ...], *, keeps: bool) -> bytes:
+def encode_head(code: int, headers: tuple[tuple[str, str], ...], *, keeps: bool) -> bytes:
+    """Serialize the status line and the headers of a response."""
     lines = [f"HTTP/1.1 {code} {_REASONS.get(code, '')}"]
     lines += [f"{name}: {value}" for name, value in headers]
     if not keeps:
@@ -110,13 +111,13 @@ def encode_response(answer: ServerResponse, *, keeps: bool = True, is_head: bool
     """Serialize a response. ``keeps`` keeps the connection alive; ``is_head`` omits the body."""
     length = ("Content-Length", str(len(answer.content)))
     head = (("Content-Type", answer.content_type), length, *answer.headers)
-    return _encode_head(answer.code, head, keeps=keeps) + (b"" if is_head else answer.content)
+    return encode_head(answer.code, head, keeps=keeps) + (b"" if is_head else answer.content)
 
 
 def encode_stream_head(*, is_chunked: bool = True) -> bytes:
     """Return the headers of a streaming watch response. The connection closes when it ends."""
     chunked = (("Transfer-Encoding", "chunked"),) if is_chunked else ()
-    return _encode_head(200, (("Content-Type", "application/json"), *chunked), keeps=False)
+    return encode_head(200, (("Content-Type", "application/json"), *chunked), keeps=False)
 
 
 def encode_chunk(content: bytes, *, is_chunked: bool = True) -> bytes:

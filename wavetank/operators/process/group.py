@@ -86,6 +86,16 @@ def _members(leader: int) -> list[_Entry]:
     return members
 
 
+def sleeping_members(leader: int) -> list[int]:
+    """Return the process IDs of a group if all its threads are asleep, and otherwise none."""
+    entries = members = _members(leader)
+    if (_PROC / "self/task").is_dir():
+        entries = list(
+            _read_entries(t for each in members for t in _PROC.glob(f"{each.pid}/task/*"))
+        )
+    return [each.pid for each in members] if all(each.state in "SIZ" for each in entries) else []
+
+
 class ProcessGroup(Process):
     """A :class:`Process` together with the processes that it starts.
 

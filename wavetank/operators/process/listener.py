@@ -72,10 +72,14 @@ class _Client:
 
 
 class Listener:
-    """An HTTP listener on a free port. ``ask`` is called with each complete request."""
+    """An HTTP listener on a free port. ``ask`` is called with each complete request.
+
+    ``proxy``, if set, gets those that are addressed to another server.
+    """
 
     def __init__(self, ask: Ask) -> None:
         self._handle = ask
+        self.proxy: Ask | None = None
         self._socket = socket.create_server((HOST, 0), backlog=socket.SOMAXCONN)
         self._socket.setblocking(False)
         self._selector = selectors.DefaultSelector()
@@ -83,7 +87,9 @@ class Listener:
         self.url = f"http://{HOST}:{self._socket.getsockname()[1]}"
 
     def _ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
-        if why := why_foreign(request.headers, "http"):
+        if self.proxy is not None and not request.target.startswith("/"):
+            self.proxy(talk, request)
+        elif why := why_foreign(request.headers, "http"):
             talk.answer(error_response(403, why, "Forbidden"))
         else:
             self._handle(talk, request)

@@ -8,6 +8,7 @@ from pathlib import Path
 from wavetank.operators.process.group import ProcessGroup
 from wavetank.operators.process.isolation import Namespaces
 from wavetank.operators.process.listener import Listener
+from wavetank.operators.process.proxy import attach_proxy
 from wavetank.operators.simulation import OperatorSimulation
 
 
@@ -23,8 +24,9 @@ class OperatorPod:
         self.namespaces = Namespaces()
         with self.namespaces.entered():
             self.listener = Listener(tank.ask)
+        proxy = attach_proxy(tank, self.listener, home, is_isolated=self.namespaces.is_isolated)
         self.process = ProcessGroup(
-            name, command, home, self.listener.url, inside=self.namespaces.entered
+            name, command, home, self.listener.url, variables=proxy, inside=self.namespaces.entered
         )
 
     def start(self, now: float | None = None) -> None:

@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import sys
 import warnings
 from asyncio import AbstractEventLoop, BaseTransport, Future
 from collections.abc import Callable
 from errno import ECONNREFUSED
+from importlib.util import find_spec, module_from_spec
 from itertools import count
 from selectors import SelectorKey, SelectSelector
 from typing import Any
@@ -99,12 +101,16 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
         else:
             connection, sock.connection = sock.connection, None
             sock.close()
-        if ssl or connection is None:
+        if (ssl and not self._scheduler.has_mocks) or connection is None:
             raise OSError(ECONNREFUSED, "the simulator supports only plain HTTP")
         protocol = protocol_factory()
         transport = MemoryTransport(self, protocol, connection)
         protocol.connection_made(transport)
         return transport, protocol
+
+    async def start_tls(self, transport: Any, *_: Any, **__: Any) -> Any:
+        """Return the same transport, because a mock gets plain HTTP."""
+        return transport
 
     def add_signal_handler(  # type: ignore[override]
         self, sig: int, callback: Any, *args: Any
@@ -123,3 +129,12 @@ def install_event_loop(scheduler: Scheduler) -> None:
         policy: Any = asyncio.get_event_loop_policy()
     type(policy)._loop_factory = staticmethod(lambda: SimulatedEventLoop(scheduler))
     vars(asyncio)["set_event_loop_policy"] = lambda policy: None  # such as that of uvloop
+    if (spec := find_spec("uvloop")) is not None:  # its loop would wait in C, in real time
+        sys.modules["uvloop"] = stand_in = module_from_spec(spec)
+        vars(stand_in).update(
+            run=lambda main, *, debug=None, **_: asyncio.run(main, debug=debug),
+            install=lambda: None,
+            new_event_loop=asyncio.new_event_loop,
+            Loop=type("Loop", (), {"__new__": lambda cls: asyncio.new_event_loop()}),
+            EventLoopPolicy=type(policy),
+        )

@@ -24,11 +24,14 @@ class InvalidOperatorError(Exception):
     """The operator cannot be imported, or has no entry point."""
 
 
-def load_operator(name: str, path: str | None) -> Callable[[], object]:
+def load_operator(
+    name: str, path: str | None, on_entry: Callable[[str], None] = lambda entry: None
+) -> Callable[[], object]:
     """Import the module ``name`` or the file at ``path``. Return a function that runs it.
 
     The entry point is the first of: ``async def main()``, kopf handlers, an
-    ``if __name__ == "__main__"`` block, ``def main()``.
+    ``if __name__ == "__main__"`` block, ``def main()``. A program that has a kopf registry of its
+    own comes before the handlers in the default one. ``on_entry`` is called with the choice.
     """
     sys.argv = [name]
     sys.path.insert(0, str(Path.cwd()))
@@ -41,16 +44,22 @@ def load_operator(name: str, path: str | None) -> Callable[[], object]:
             f"{own_location(error) or name}: cannot be imported: {type(error).__name__}: {error}"
         ) from None
     main: Any = getattr(module, "main", None)
-    if inspect.iscoroutinefunction(main):
-        return lambda: asyncio.run(main())
     kopf: Any = sys.modules.get("kopf")
-    if kopf is not None and not _lacks_handlers(kopf.get_default_registry()):
+    block = module.__file__ and b"__main__" in Path(module.__file__).read_bytes()
+    has_handlers = kopf is not None and not _lacks_handlers(kopf.get_default_registry())
+    if inspect.iscoroutinefunction(main):
+        on_entry("main()")
+        return lambda: asyncio.run(main())
+    if has_handlers and not ((block or callable(main)) and _has_own_registry()):
+        on_entry("the handlers in kopf's default registry")
         return lambda: asyncio.run(kopf.operator(clusterwide=True, standalone=True))
-    if module.__file__ and b"__main__" in Path(module.__file__).read_bytes():
+    if block:
+        on_entry("the __main__ block")
         if module.__package__:
             return partial(runpy.run_module, module.__name__, run_name="__main__")
-        return partial(runpy.run_path, module.__file__, run_name="__main__")
+        return partial(runpy.run_path, str(module.__file__), run_name="__main__")
     if callable(main):
+        on_entry("main()")
         return partial(main)
     raise InvalidOperatorError(
         f"{name}: not an operator: expected kopf handlers, a function `main()`, or an "
@@ -81,6 +90,13 @@ def _import_file(path: Path) -> ModuleType:
             )
         raise
     return module
+
+
+def _has_own_registry() -> bool:
+    """Return whether the operator's code makes a kopf registry, also later or in a function."""
+    modules = (getattr(each, "__dict__", {}) for each in list(sys.modules.values()))
+    files = (Path(m["__file__"]) for m in modules if m.get("__file__") and not is_library(m))
+    return any(each.is_file() and b"OperatorRegistry(" in each.read_bytes() for each in files)
 
 
 def _lacks_handlers(registry: Any) -> bool:

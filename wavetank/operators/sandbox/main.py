@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import faulthandler
 import gc
 import logging
 import os
 import random
+import signal
 import sys
 import threading
 from collections.abc import Callable
+from functools import partial
 from typing import Any, NoReturn
 
 from wavetank.operators.sandbox.channel import Channel
@@ -18,6 +21,7 @@ from wavetank.operators.sandbox.in_cluster import install_in_cluster_configurati
 from wavetank.operators.sandbox.libraries import LibraryTracker, preload
 from wavetank.operators.sandbox.loading import InvalidOperatorError, load_operator, own_location
 from wavetank.operators.sandbox.network import install_network
+from wavetank.operators.sandbox.polling import install_polling
 from wavetank.operators.sandbox.scheduler import Scheduler
 from wavetank.operators.sandbox.threads import install_threads
 
@@ -33,12 +37,14 @@ def serve(reading: int, writing: int) -> None:
     install_clocks(scheduler, begins)
     reseed = install_randomness()
     install_network(scheduler)
+    install_polling(scheduler)
     install_event_loop(scheduler)
     install_in_cluster_configuration(namespace_file)
+    faulthandler.register(signal.SIGUSR2)  # shows where a blocked operator is
     _hide_own_imports()
     while True:
         try:
-            now, seed, libraries = channel.receive()
+            now, seed, libraries, scheduler.has_mocks = channel.receive()
         except EOFError:
             os._exit(0)
         preload(libraries)
@@ -46,7 +52,11 @@ def serve(reading: int, writing: int) -> None:
         if (child := os.fork()) == 0:
             scheduler.start(now)
             reseed(seed)
-            _live(scheduler, lambda: load_operator(name, path), seed)
+            _live(
+                scheduler,
+                lambda: load_operator(name, path, partial(scheduler.report, "entry")),
+                seed,
+            )
         channel.send("ended", os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 

@@ -1,4 +1,4 @@
-"""Cuts the operator's process off from the network. Only the simulated API server is reachable.
+"""Cuts the operator's process off from the network. It reaches only the API server and mocks.
 
 There are three layers. ``socket`` is replaced, so that clients get in-memory connections or
 ordinary errors. An audit hook stops Python code that bypasses it, and child processes. On Linux, a
@@ -9,18 +9,28 @@ from __future__ import annotations
 
 import ctypes
 import os
+import select
 import socket
+import ssl
 import struct
 import sys
 from errno import EACCES, ECONNREFUSED
-from ipaddress import ip_address
-from typing import Any
+from ipaddress import IPv4Address, ip_address
+from typing import Any, cast
+from weakref import WeakValueDictionary
 
 from wavetank.operators.sandbox.libraries import is_importing_library
 from wavetank.operators.sandbox.scheduler import Connection, Scheduler
 
 HOST, PORT = "127.0.0.1", 6443
 """The cluster's address. No real socket is involved, whatever listens there."""
+
+_FIRST_MOCK_ADDRESS = IPv4Address("198.18.0.1")
+"""Host names resolve to addresses from here on, which are reserved for tests."""
+
+_host_names: dict[str, str] = {}
+_sockets: WeakValueDictionary[int, Any] = WeakValueDictionary()
+"""The sockets that are connected or listen, by descriptor."""
 
 _SOCKET_EVENTS = {"socket.connect": "connect to", "socket.sendto": "send to", "socket.bind": "bind"}
 _RESOLVER_EVENTS = ("getaddrinfo", "gethostbyname", "gethostbyaddr", "getnameinfo")
@@ -48,19 +58,40 @@ def _format_address(address: Any) -> str:
 
 
 def connect_to(scheduler: Scheduler, address: Any) -> Connection:
-    """Open a connection if ``address`` is the cluster's. Otherwise report it and raise."""
+    """Open a connection if ``address`` may be the cluster's or a mock's, or report and raise."""
     try:
         require_cluster_address(*(address[:2] if isinstance(address, tuple) else (address, None)))
     except OSError:
+        if scheduler.has_mocks and isinstance(address, tuple):
+            return scheduler.connect((_host_names.get(address[0], address[0]), int(address[1])))
         scheduler.report_refusal(f"connect to {_format_address(address)}")
         raise
     return scheduler.connect()
+
+
+def simulated_events(descriptor: int) -> int | None:
+    """Return the poll events of a simulated socket, or None for any other descriptor."""
+    sock = _sockets.get(descriptor)
+    if sock is None or sock.fileno() != descriptor:
+        return None
+    if sock.connection is None:
+        return 0
+    is_readable = sock.connection.received or sock.connection.has_ended
+    return select.POLLOUT | (select.POLLIN if is_readable else 0)
 
 
 def install_network(scheduler: Scheduler) -> None:
     """Patch this process and its future forks. This cannot be undone."""
     _install_resolver(scheduler)
     vars(socket)["socket"] = _socket_class(scheduler)
+    real_wrap, context = ssl.SSLContext.wrap_socket, cast("Any", ssl.SSLContext)
+
+    def wrap_socket(self: Any, sock: Any, *args: Any, **options: Any) -> Any:
+        """Leave out TLS, because a mock gets plain HTTP."""
+        is_simulated = scheduler.has_mocks and getattr(sock, "connection", None) is not None
+        return sock if is_simulated else real_wrap(self, sock, *args, **options)
+
+    context.wrap_socket = wrap_socket
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if not event.startswith(("socket.", "os.", "subprocess.")):
@@ -93,6 +124,11 @@ def _install_resolver(scheduler: Scheduler) -> None:
         try:
             return str(ip_address(name))
         except ValueError:
+            if scheduler.has_mocks:
+                known = (address for address, each in _host_names.items() if each == name)
+                address = next(known, str(_FIRST_MOCK_ADDRESS + len(_host_names)))
+                _host_names[address] = name
+                return address
             scheduler.report_refusal(f"resolve {name}")
             message = f"cannot resolve {name!r}: the simulator resolves only localhost"
             raise socket.gaierror(socket.EAI_NONAME, message) from None
@@ -120,6 +156,13 @@ def _socket_class(scheduler: Scheduler) -> type[socket.socket]:
 
         def connect(self, address: Any) -> None:
             self.connection = connect_to(scheduler, address)
+            _sockets[self.fileno()] = self
+
+        def getpeername(self) -> Any:
+            return super().getpeername() if self.connection is None else (HOST, PORT)
+
+        def selected_alpn_protocol(self) -> None:
+            """Stand in for a TLS socket."""
 
         def connect_ex(self, address: Any) -> int:
             try:
@@ -132,7 +175,7 @@ def _socket_class(scheduler: Scheduler) -> type[socket.socket]:
             pass
 
         def listen(self, backlog: int = 0) -> None:
-            pass
+            _sockets[self.fileno()] = self
 
         def accept(self) -> Any:
             scheduler.wait(lambda: False, self.gettimeout())

@@ -74,10 +74,12 @@ class Scheduler:
     - ``now``: seconds since the start of the run.
     - ``on_time``: called with the new time whenever the clock advances.
     - ``before_sync``: called before each message to the simulator.
+    - ``has_mocks``: whether the simulator, which knows the mocks, decides on other addresses.
     """
 
     def __init__(self, channel: Channel) -> None:
         self.now = 0.0
+        self.has_mocks = False
         self.on_time: Callable[[float], None] = lambda now: None
         self.before_sync: Callable[[], None] = lambda: None
         self.connections: dict[int, Connection] = {}
@@ -142,11 +144,13 @@ class Scheduler:
 
     # -- The simulator ----------------------------------------------------------------------------
 
-    def connect(self) -> Connection:
-        """Open a connection to the API server."""
+    def connect(self, mock: tuple[str, int] | None = None) -> Connection:
+        """Open a connection to the API server, or to the address of a ``mock``."""
         self.require_started()
         number = next(self._numbers)
         self.connections[number] = Connection(self, number)
+        if mock is not None:
+            self.report("connect", number, *mock)
         return self.connections[number]
 
     def report(self, *event: Any) -> None:
