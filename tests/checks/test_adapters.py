@@ -3,6 +3,7 @@
 import pytest
 
 from tests.checks.upgrade_inputs import node, obj, service, template, workload, write
+from wavetank import check
 from wavetank.checks.findings import Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.custom_kinds import check_full_surge
@@ -287,8 +288,8 @@ def read(folder, objects):
     return with_stand_ins(read_manifests([write(folder, "input", objects)]))
 
 
-def findings(manifests, check=run_static_checks):
-    found = check(manifests, build_kube_config(manifests)[0])
+def findings(manifests, rule=run_static_checks):
+    found = rule(manifests, build_kube_config(manifests)[0])
     return list(restate_for_custom_kinds(found, manifests))
 
 
@@ -346,3 +347,13 @@ def test_a_users_adapter_gives_its_own_terms_and_errors(tmp_path):
     assert "Site web" in found.story[0] and "servers" in found.suggestion
     with pytest.raises(BadInput, match=r"\(Site web\), line 6: spec.servers: expected an integer"):
         sized("two")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("nodes", "is_stuck"), [("a", True), ("ab", False)])
+def test_a_rollouts_anti_affinity_needs_a_node_for_the_new_pods(nodes, is_stuck, tmp_path):
+    apart = {"antiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {}}}
+    strategy = {"blueGreen": BLUE_GREEN["blueGreen"] | apart}
+    objects = [rollout(strategy, replicas=1), service(), *(node(each, 4) for each in nodes)]
+    report = check([write(tmp_path, "input", objects)], budget="1")
+    assert ("rollout-stuck" in {each.type.id for each in report.causes}) == is_stuck
