@@ -193,6 +193,22 @@ def test_the_python_client_runs_a_command(tmp_path):
     assert "the operator runs `a b` in Pod default/db-0 and gets exit code 3" in story_of(outcome)
 
 
+@pytest.mark.slow
+def test_an_asynchronous_client_reaches_a_mock_over_https(tmp_path):
+    pytest.importorskip("anyio")
+    mock_http("storage.test:443")(lambda request, state: "pong")
+    source = """
+    import anyio
+    async def main():
+        async with await anyio.connect_tcp("storage.test", 443, tls=True) as stream:
+            await stream.send(b"GET / HTTP/1.1\\r\\nHost: storage.test\\r\\n\\r\\n")
+            print((await stream.receive())[-4:].decode())
+        await asyncio.sleep(9999)
+    """
+    hunt = hunt_for(tmp_path, source)
+    assert hunt.runner.run(hunt.config, (), FaultSchedule(given=())).output == ("pong",)
+
+
 def run_command(tmp_path, *command):
     """Run a command to its end as an operator. Return its exit code and its output."""
     tank = simulation()

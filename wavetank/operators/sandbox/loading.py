@@ -7,6 +7,7 @@ import importlib
 import importlib.util
 import inspect
 import os
+import re
 import runpy
 import sys
 import warnings
@@ -18,6 +19,8 @@ from types import ModuleType
 from typing import Any
 
 from wavetank.operators.sandbox.libraries import is_library, own_packages
+
+_OWN_REGISTRY = re.compile(rb"OperatorRegistry\(|\b(run|operator)\([^)]*\bregistry ?=")
 
 
 class InvalidOperatorError(Exception):
@@ -93,10 +96,10 @@ def _import_file(path: Path) -> ModuleType:
 
 
 def _has_own_registry() -> bool:
-    """Return whether the operator's code makes a kopf registry, also later or in a function."""
+    """Return whether the operator's code makes or runs a kopf registry, if only in a function."""
     modules = (getattr(each, "__dict__", {}) for each in list(sys.modules.values()))
     files = (Path(m["__file__"]) for m in modules if m.get("__file__") and not is_library(m))
-    return any(each.is_file() and b"OperatorRegistry(" in each.read_bytes() for each in files)
+    return any(each.is_file() and _OWN_REGISTRY.search(each.read_bytes()) for each in files)
 
 
 def _lacks_handlers(registry: Any) -> bool:

@@ -24,6 +24,7 @@ from wavetank.operators.sandbox.network import install_network
 from wavetank.operators.sandbox.polling import install_polling
 from wavetank.operators.sandbox.scheduler import Scheduler
 from wavetank.operators.sandbox.threads import install_threads
+from wavetank.operators.sandbox.tls import install_tls
 
 MAX_MESSAGE_LENGTH = 160
 
@@ -37,6 +38,7 @@ def serve(reading: int, writing: int) -> None:
     install_clocks(scheduler, begins)
     reseed = install_randomness()
     install_network(scheduler)
+    install_tls(scheduler)
     install_polling(scheduler)
     install_event_loop(scheduler)
     install_in_cluster_configuration(namespace_file)

@@ -11,12 +11,11 @@ import ctypes
 import os
 import select
 import socket
-import ssl
 import struct
 import sys
 from errno import EACCES, ECONNREFUSED
 from ipaddress import IPv4Address, ip_address
-from typing import Any, cast
+from typing import Any
 from weakref import WeakValueDictionary
 
 from wavetank.operators.sandbox.libraries import is_importing_library
@@ -84,14 +83,6 @@ def install_network(scheduler: Scheduler) -> None:
     """Patch this process and its future forks. This cannot be undone."""
     _install_resolver(scheduler)
     vars(socket)["socket"] = _socket_class(scheduler)
-    real_wrap, context = ssl.SSLContext.wrap_socket, cast("Any", ssl.SSLContext)
-
-    def wrap_socket(self: Any, sock: Any, *args: Any, **options: Any) -> Any:
-        """Leave out TLS, because a mock gets plain HTTP."""
-        is_simulated = scheduler.has_mocks and getattr(sock, "connection", None) is not None
-        return sock if is_simulated else real_wrap(self, sock, *args, **options)
-
-    context.wrap_socket = wrap_socket
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if not event.startswith(("socket.", "os.", "subprocess.")):
