@@ -6,6 +6,9 @@
 It has no dependency on wavetank.
 """
 
+import threading
+import time
+from contextlib import suppress
 from typing import Any
 
 import kopf
@@ -14,14 +17,15 @@ from kubernetes import client, config
 
 @kopf.on.startup()
 def configure(settings: kopf.OperatorSettings, **_: Any) -> None:
-    """Load the kubeconfig, as any client does."""
+    """Load the kubeconfig, as any client does, and start the periodic resync."""
     config.load_kube_config()
     settings.posting.enabled = False
+    threading.Thread(target=resync, daemon=True).start()
 
 
-@kopf.on.create("example.com", "v1", "websites")
-def create(spec: kopf.Spec, name: str, namespace: str, uid: str, **_: Any) -> dict[str, str]:
-    """Create the Deployment, owned by its Website."""
+def deployment_for(website: Any) -> dict[str, Any]:
+    """Return the Deployment, owned by its Website."""
+    name, spec = website["metadata"]["name"], website["spec"]
     labels = {"website": name}
     container = {"name": "web", "image": spec.get("image", "web:1")}
     deployment = {
@@ -32,7 +36,14 @@ def create(spec: kopf.Spec, name: str, namespace: str, uid: str, **_: Any) -> di
             "template": {"metadata": {"labels": labels}, "spec": {"containers": [container]}},
         },
     }
-    kopf.adopt(deployment)
+    kopf.adopt(deployment, owner=website)
+    return deployment
+
+
+@kopf.on.create("example.com", "v1", "websites")
+def create(body: kopf.Body, name: str, namespace: str, uid: str, **_: Any) -> dict[str, str]:
+    """Create the Deployment."""
+    deployment = deployment_for(body)
     apps = client.AppsV1Api()
     try:
         apps.create_namespaced_deployment(namespace, deployment)
@@ -47,8 +58,21 @@ def create(spec: kopf.Spec, name: str, namespace: str, uid: str, **_: Any) -> di
     return {"deployment": name}
 
 
-@kopf.on.update("example.com", "v1", "websites", field="spec.replicas")
-def scale(new: int, name: str, namespace: str, **_: Any) -> None:
-    """Scale the Deployment to the Website's new replica count."""
-    body = {"spec": {"replicas": new}}
-    client.AppsV1Api().patch_namespaced_deployment(name, namespace, body)
+@kopf.on.update("example.com", "v1", "websites", field="spec")
+def update(body: kopf.Body, name: str, namespace: str, **_: Any) -> None:
+    """Give the Deployment the Website's new replica count and image."""
+    client.AppsV1Api().patch_namespaced_deployment(name, namespace, deployment_for(body))
+
+
+def resync() -> None:
+    """Recreate deleted Deployments once a minute. kopf calls no handler for those."""
+    while True:
+        time.sleep(60)
+        with suppress(Exception):  # the next resync tries again
+            apps, custom = client.AppsV1Api(), client.CustomObjectsApi()
+            deployments = apps.list_deployment_for_all_namespaces(label_selector="website").items
+            existing = {(each.metadata.namespace, each.metadata.name) for each in deployments}
+            for site in custom.list_cluster_custom_object("example.com", "v1", "websites")["items"]:
+                namespace, name = site["metadata"]["namespace"], site["metadata"]["name"]
+                if "create" in site.get("status", {}) and (namespace, name) not in existing:
+                    apps.create_namespaced_deployment(namespace, deployment_for(site))

@@ -11,9 +11,8 @@ A controller may do nothing while it is paused, or while an object that it refer
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import eventually, transition
@@ -22,6 +21,13 @@ from wavetank.invariants.kube.oracle.object_diff import (
     describe_differences,
     desired_state,
     mask_differences,
+)
+from wavetank.invariants.own.exemptions import (
+    CURRENT_STATE_FIELDS,
+    RETAINED_KINDS,
+    RUN_ONCE_KINDS,
+    is_paused,
+    references_deleted_object,
 )
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE
 from wavetank.invariants.own.tracking import (
@@ -52,26 +58,6 @@ from wavetank.model.same import once
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
-_PAUSE_FIELD = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
-
-
-def is_paused(obj: KubeObject) -> bool:
-    """Return whether a custom resource's spec has ``paused: true`` or an equivalent field."""
-    spec = obj.spec if isinstance(obj, CustomResource) and isinstance(obj.spec, Mapping) else {}
-    return any(
-        it == "Unmanaged" or (it is True and _PAUSE_FIELD.search(name)) for name, it in spec.items()
-    )
-
-
-def references_deleted_object(plane: ControlPlane, spec: Any) -> bool:
-    """Return whether a string in the spec names an initial object that no longer exists."""
-    if isinstance(spec, Mapping | tuple):
-        inside = spec.values() if isinstance(spec, Mapping) else spec
-        return any(references_deleted_object(plane, each) for each in inside)
-    named = (obj for obj in plane.config.objects if obj.metadata.name == spec)
-    return any(plane.stored_object(obj.kind, key_of(obj)) is None for obj in named)
-
-
 MAX_CONSECUTIVE_WRITES = 8
 """Number of consecutive writes to one object, with no other change, that counts as a hot loop."""
 
@@ -80,9 +66,6 @@ QUIET_ROUNDS = 6
 
 CLOCK_SHIFT_SECONDS = 40_000_001
 """Clock shift in seconds. A field that differs after it is time-dependent and is not compared."""
-
-RETAINED_KINDS = ("Job", "PersistentVolumeClaim", "ReplicaSet", "ControllerRevision")
-"""Kinds that are meant to stay as created: completed work, data and revision history."""
 
 ADMISSION_POD_FIELDS = ("priority", "preemptionPolicy")
 
@@ -442,15 +425,6 @@ def _group_generated_names(
             group = (obj.kind, meta.namespace, meta.generate_name, owner)
             found.setdefault(group, []).append(key_of(obj))
     return found
-
-
-CURRENT_STATE_FIELDS = re.compile(
-    "observedGeneration|replicas|(ready|available|updated)(Replicas)?"
-)
-"""Status fields that, by the API conventions, describe the current state."""
-
-RUN_ONCE_KINDS = ("Job", "Pod")
-"""Kinds that need not be recreated after deletion."""
 
 
 @eventually("kube", source=CONTROLLER_FAQ_SOURCE, within=BASE_ROUNDS, ghosts=(belongings,))

@@ -94,7 +94,7 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
         data = encode_object(obj)
         content = {"labels": dict(meta.labels), **desired_state(data)} if is_made else {}
         if is_custom:
-            content["status"] = _lasting_status(data.get("status") or {}, plane.clock)
+            content["status"] = lasting_status(data.get("status") or {}, plane.clock)
             if meta.deletion_timestamp is not None:
                 content["being deleted"] = True
         elif not is_made:
@@ -174,15 +174,15 @@ def map_strings(data: Any, change: Callable[[str], str]) -> Any:
     return change(data) if isinstance(data, str) else data
 
 
-def _lasting_status(data: Any, now: int) -> Any:
+def lasting_status(data: Any, now: int) -> Any:
     """Return a status without times, retry counters, allocated addresses and condition messages."""
     if isinstance(data, list):
-        return [_lasting_status(item, now) for item in data]
+        return [lasting_status(item, now) for item in data]
     if not isinstance(data, dict):
         return _ADDRESS.sub("<address>", data) if isinstance(data, str) else data
     is_condition = "type" in data and "status" in data
     kept = {
-        key: _lasting_status(value, now)
+        key: lasting_status(value, now)
         for key, value in data.items()
         if not (_HISTORY_FIELD.search(key) or _is_time(value, now))
         and not (is_condition and key == "message")
@@ -205,7 +205,7 @@ def describe_final_differences(
     """Yield one sentence for each way in which a final state differs from that of ``other_run``."""
     required = [entry for entry in expected if entry[1] != OPTIONAL]
     optional = [name for name, content in expected if content == OPTIONAL]
-    pairs, missing, extra = _pair(required, found, _entry_distance)
+    pairs, missing, extra = pair_up(required, found, entry_distance)
     absent = Counter(name for name, _ in missing)
     surplus = Counter(n for n, _ in extra if not any(fnmatchcase(n, each) for each in optional))
     paired = Counter(name for _, (name, _) in pairs)
@@ -253,22 +253,22 @@ def _differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[st
             inner = f"{path}.{key}" if path else key
             yield from _differences(expected.get(key), present.get(key), inner)
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
-        pairs, _, _ = _pair(expected, found, _distance)
+        pairs, _, _ = pair_up(expected, found, count_differences)
         for one, other in pairs:
             yield from _differences(one, other, f"{path}[{found.index(other)}]")
     else:
         yield path, expected, found
 
 
-def _distance(expected: Any, found: Any) -> int:
+def count_differences(expected: Any, found: Any) -> int:
     return sum(1 for _ in _differences(expected, found))
 
 
-def _entry_distance(expected: Sequence[Any], found: Sequence[Any]) -> int | None:
-    return _distance(expected[1], found[1]) if fnmatchcase(found[0], expected[0]) else None
+def entry_distance(expected: Sequence[Any], found: Sequence[Any]) -> int | None:
+    return count_differences(expected[1], found[1]) if fnmatchcase(found[0], expected[0]) else None
 
 
-def _pair(
+def pair_up(
     left: Sequence[Any], right: Sequence[Any], distance: Callable[[Any, Any], int | None]
 ) -> tuple[list[tuple[Any, Any]], list[Any], list[Any]]:
     """Pair up items. Return the pairs, and the items of each side that are left over.
@@ -316,10 +316,10 @@ def generalize(expected: Entries, found: Entries) -> Entries:
             return None
         shared = _shared_prefix(one[0], other[0])
         unshared_words = len(re.findall(r"[-/.]", one[0][len(shared) :]))
-        return 1 + _distance(one[1], other[1]) + unshared_words
+        return 1 + count_differences(one[1], other[1]) + unshared_words
 
-    same, missing, extra = _pair(expected, found, _entry_distance)
-    renamed, missing, extra = _pair(missing, extra, distance_within_kind)
+    same, missing, extra = pair_up(expected, found, entry_distance)
+    renamed, missing, extra = pair_up(missing, extra, distance_within_kind)
     return [
         *([one[0], _widen(one[1], other[1])] for one, other in same),
         *([_name_pattern(a[0], b[0]), _widen(a[1], b[1])] for a, b in renamed),
@@ -329,7 +329,7 @@ def generalize(expected: Entries, found: Entries) -> Entries:
 
 def generalize_status(expected: Entries, found: Entries) -> Entries:
     """Like :func:`generalize`, but widen only the status of custom resources."""
-    pairs, unpaired, _ = _pair(expected, found, _entry_distance)
+    pairs, unpaired, _ = pair_up(expected, found, entry_distance)
     return unpaired + [
         [name, {**one, "status": _widen(one["status"], other.get("status"))}]
         if isinstance(one, dict) and "status" in one
@@ -349,14 +349,14 @@ def _name_pattern(one: str, other: str) -> str:
 
 
 def _widen(expected: Any, found: Any) -> Any:
-    if not _distance(expected, found):
+    if not count_differences(expected, found):
         return expected
     if isinstance(expected, dict) and isinstance(found, dict):
         widened = {key: _widen(expected.get(key), found.get(key)) for key in {**expected, **found}}
         has_random_keys = expected.keys() - found.keys() and found.keys() - expected.keys()
         return {**widened, OTHER_KEYS: OPTIONAL} if has_random_keys else widened
     if isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
-        return [_widen(*pair) for pair in _pair(expected, found, _distance)[0]]
+        return [_widen(*pair) for pair in pair_up(expected, found, count_differences)[0]]
     return OPTIONAL if expected is None or found is None else ANY
 
 
@@ -383,7 +383,7 @@ def conceal_secrets(expected: Entries, found: Entries) -> Entries:
         }
         return [name, {**content, **hidden}]
 
-    pairs, unpaired, _ = _pair(expected, found, _entry_distance)
+    pairs, unpaired, _ = pair_up(expected, found, entry_distance)
     return [conceal(one[0], one[1], other[1]) for one, other in pairs] + [
         conceal(name, content, {}) for name, content in unpaired
     ]

@@ -9,6 +9,8 @@ it.
 
 from __future__ import annotations
 
+from attrs import asdict, fields
+
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation, Rule, Transition
@@ -29,11 +31,15 @@ class LeaveAlone(Action):
       has converged.
     - ``undisturbed``: the final objects of a fault-free run, as JSON by kind and key; "" if
       unknown.
+    - ``fresh``: likewise, those of a run in which users create their resources as they are now.
+    - ``rejected``: a description of each request of the operator that never succeeded.
     """
 
     seconds: int
     writes: int
     undisturbed: str = ""
+    fresh: str = ""
+    rejected: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         return f"{self.seconds} seconds pass without faults or user operations"
@@ -46,6 +52,8 @@ class LeftAlone(Observation):
     seconds: int
     writes: int
     undisturbed: str
+    fresh: str = ""
+    rejected: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         times = "once" if self.writes == 1 else f"{self.writes} times"
@@ -82,12 +90,12 @@ def _use_mock(plane: ControlPlane, action: UseMock) -> Transition[ControlPlane]:
 
 
 def _left_alone(plane: ControlPlane, action: LeaveAlone) -> Transition[ControlPlane]:
-    return Transition(plane, (LeftAlone(action.seconds, action.writes, action.undisturbed),))
+    return Transition(plane, (LeftAlone(**asdict(action, recurse=False)),))
 
 
 def operator_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for :class:`LeaveAlone` and :class:`UseMock`, which no driver generates."""
     return (
-        Rule(LeaveAlone, _left_alone, lambda plane: ((), (), ())),
+        Rule(LeaveAlone, _left_alone, lambda plane: ((),) * len(fields(LeaveAlone))),
         Rule(UseMock, _use_mock, lambda plane: ((), ())),
     )

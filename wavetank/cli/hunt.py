@@ -176,6 +176,11 @@ def add_to(commands: Any) -> None:
         "them from the manifests)",
     )
     add(
+        "--show-fault-free",
+        action="store_true",
+        help="With --operator, print what happens in the first run, which has no faults",
+    )
+    add(
         "--tour", action="store_true", help="Run the demo: find six real bugs, and test every model"
     )
     add_save_options(parser)
@@ -265,6 +270,8 @@ def run(options: argparse.Namespace) -> int:
         return hunt_process(options) if is_process else hunt_operator(options)
     if options.script is not None:
         raise BadInput("--script needs --operator")
+    if options.show_fault_free:
+        raise BadInput("--show-fault-free needs --operator")
     if options.tour:
         others = ("timeout", "steps", "budget", "faults", "without")
         reject_options(options, "--tour", (*MODEL_HUNT_OPTIONS, *others))

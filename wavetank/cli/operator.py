@@ -9,6 +9,8 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
+from attrs import asdict
+
 from wavetank.cli.options import budget_of, parse_fault_kinds, trace_folder_of, warn
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
 from wavetank.extensions import invariant_named, invariants_for, level_named
@@ -74,8 +76,9 @@ def hunt_operator(options: argparse.Namespace) -> int:
         )
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
     if options.format == "json":
-        print(json.dumps(result_to_json(result, kept), indent=2))
+        print(json.dumps(result_to_json(result, kept, options.show_fault_free), indent=2))
     else:
+        print_fault_free_run(result, options)
         _print_result(options.operator, result, kept)
     if kept.complaint:
         warn(kept.complaint)
@@ -112,7 +115,7 @@ def _exit_code(result: Any) -> int:
         return 1
     if result.interrupted:
         return 130
-    return 3 if result.differs or result.undecided or result.is_idle else 0
+    return 3 if result.is_open else 0
 
 
 def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
@@ -152,12 +155,24 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
     )
 
 
+def print_fault_free_run(result: Any, options: argparse.Namespace) -> None:
+    """With ``--show-fault-free``, print the whole timeline of the first fault-free run."""
+    if options.show_fault_free and result.fault_free is not None:
+        print_line("the first run without faults:")
+        _print_output(result.fault_free.output)
+        print_timeline(result.fault_free.tank.story, is_whole=True)
+
+
 def print_untested(result: Any) -> None:
-    """If nothing was found, print the signs that the manifests do not exercise the operator."""
+    """If nothing was found, print what was covered, and the signs that it was not enough."""
     from wavetank.operators.request_text import format_names
 
     if result.found:
         return
+    for line in result.coverage.lines() if result.fault_free else ():
+        print_line(line)
+    for doubt in result.doubts:
+        print_line(doubt, style="bold")
     if result.never_found:
         print_line(
             f"the operator did not find {format_names(result.never_found)}; code that needs "
@@ -165,8 +180,8 @@ def print_untested(result: Any) -> None:
         )
     if result.is_idle:
         print_line(
-            "the operator wrote nothing but kopf's own state and finalizer, so there was nothing "
-            "to compare; add the objects that it acts on to the manifests"
+            "the operator wrote nothing for any resource but a finalizer or kopf's own state, so "
+            "there was nothing to compare; add the objects that it acts on to the manifests"
         )
 
 
@@ -177,13 +192,13 @@ def _print_output(lines: Sequence[str]) -> None:
             print_line(f"    {line}")
 
 
-def print_timeline(timeline: Sequence[tuple[float, str]]) -> None:
+def print_timeline(timeline: Sequence[tuple[float, str]], *, is_whole: bool = False) -> None:
     """Print the timeline of events, in simulated seconds."""
     if not is_verbose():
         timeline = _without_retries(_without_bookkeeping(timeline))
     lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
     shown = set(range(len(lines)))
-    if len(lines) > MAX_TIMELINE_LINES and not is_verbose():
+    if len(lines) > MAX_TIMELINE_LINES and not (is_whole or is_verbose()):
         causes = [i for i, (_, text) in enumerate(timeline) if text.startswith(("  !", "a user"))]
         errors = {text: i for i, (_, text) in enumerate(timeline) if " raises " in text}
         near = (*causes, *errors.values(), len(lines) - 1)
@@ -238,7 +253,8 @@ def print_violation(name: str, evidence: Sequence[str]) -> None:
     print_line(f"  level: {invariant.level_label}")
 
 
-def result_to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
+def result_to_json(result: Any, kept: SaveResult, show_fault_free: bool = False) -> dict[str, Any]:
+    first = result.fault_free if show_fault_free else None
     found = [
         {
             **invariant_keys(each.trace.invariant),
@@ -258,6 +274,9 @@ def result_to_json(result: Any, kept: SaveResult) -> dict[str, Any]:
         "blocked": list(result.refused),
         "idle": result.is_idle,
         "not_found": list(result.never_found),
+        "doubts": list(result.doubts),
+        "coverage": asdict(result.coverage),
+        **({"fault_free_story": [words for _, words in first.tank.story]} if first else {}),
         "counterexample": found[0] if found else None,
         "counterexamples": found,
         "saved": [str(path) for path in kept.saved],

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from wavetank.cli.operator import (
     excluded_faults,
     import_runner,
+    print_fault_free_run,
     print_timeline,
     print_untested,
     print_violation,
@@ -118,16 +119,17 @@ def hunt_process(options: argparse.Namespace) -> int:
         hunt.on_run = lambda phase: show(f"{label}: {phase}, {format_count(hunt.runs, 'run')}")
         result = hunt.go(budget, options.seed, options.findings or 1)
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
-    is_open = result.undecided or hunt.unrepeated or hunt.premature or result.is_idle
+    is_open = result.is_open or hunt.unrepeated or hunt.premature
     code = 1 if result.found else 130 if result.interrupted else 3 if is_open else 0
     if options.format == "json":
-        data = result_to_json(result, kept)
+        data = result_to_json(result, kept, options.show_fault_free)
         for entry, found in zip(data["counterexamples"], result.counterexamples, strict=True):
             count = hunt.repetitions[found.trace.invariant, found.plan]
             entry |= {"repeated": count.violated, "repetitions": count.runs}
         data |= {"real_time": hunt.why_real_time, "premature": [*hunt.premature.values()]}
         print(json.dumps(data | {"seed": options.seed, "unrepeated": hunt.unrepeated}, indent=2))
     else:
+        print_fault_free_run(result, options)
         _print_details(hunt, result, kept, options.after_dashes)
         number = len(result.counterexamples)
         summary = format_count(number, "counterexample") if number else "no violation found"

@@ -13,13 +13,22 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.invariants.evaluation import Finding
-from wavetank.invariants.served.final_state import IGNORED_KINDS, Entries, final_state, object_name
+from wavetank.invariants.served.final_state import (
+    IGNORED_KINDS,
+    Entries,
+    final_state,
+    lasting_status,
+    object_name,
+)
 from wavetank.invariants.served.operators import (
     CreatedByUid,
     record_creation,
     summarize_operator_objects,
 )
-from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.json_text import json_text
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.objects import encode_object
 from wavetank.model.api.rows import Kind
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
@@ -30,11 +39,14 @@ from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.work import Restart
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
+from wavetank.operators.failures import Failures
 from wavetank.operators.mock_calls import MockCalls
 from wavetank.operators.request_text import (
     changed_fields,
     describe_changes,
+    describe_error,
     describe_missing,
+    describe_target,
     describe_unanswered,
     describe_write,
     is_bookkeeping,
@@ -45,6 +57,7 @@ from wavetank.runs.run import Run
 from wavetank.serve.cluster import with_faults
 from wavetank.serve.discovery import served_kinds
 from wavetank.serve.fault_schedule import (
+    HISTORY,
     READS,
     WRITES,
     FaultSchedule,
@@ -69,6 +82,17 @@ BUILTIN_INVARIANTS_PREFIX = "wavetank.invariants."
 MIN_HEARTBEAT_INTERVAL_S = 0.9
 """Status updates of one object that are this far apart come from a timer, not from a hot loop."""
 
+REJECTED_REQUEST = "operator_requests_eventually_succeed"
+WRONG_END = (
+    REJECTED_REQUEST,
+    "operator_keeps_children_up_to_date",
+    "operator_recreates_deleted_children",
+    "operator_eventually_removes_its_finalizer",
+)
+"""A fault-free run that violates one of these invariants is no reference for other runs."""
+
+_FROZEN_SERVER = lagging_server(SPARE_SERVER_LAGS[-1])
+
 
 @lru_cache(maxsize=8)
 def _with_spare_servers(config: Same[Any]) -> Any:
@@ -86,14 +110,19 @@ class OperatorCluster:
     - ``log``: every request with its response code, and every watch delivery.
     - ``story``: timestamped events for the report.
     - ``made``: the objects that the operator has created.
+    - ``created``: the same objects as they were created, without Events and Leases.
     - ``changed``: the names of other objects that it has updated.
     - ``writes``: the times of its effective writes, except periodic status updates.
-    - ``last_effect``: the time of its last write that was more than kopf's bookkeeping, or None.
+    - ``last_effect``: the time of its last write for a resource that was more than a finalizer or
+      kopf's bookkeeping, or None.
+    - ``failures``: its rejected requests and the errors in its log.
+    - ``rejected``: the user operations that the API server rejected, with its status and message.
     - ``errors``: the exceptions that it logged.
     - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
       attempt.
     - ``is_cut_short``: whether the run was stopped before its end, which then cannot be compared.
     - ``state_before_rest``: the objects at the time when the faults stopped.
+    - ``fresh``: what a run from a fresh start requires of this one, as JSON, or "".
     - ``selected``: the names of the invariants that count, or None for all.
     """
 
@@ -107,7 +136,11 @@ class OperatorCluster:
         self.log: list[str] = []
         self.story: list[tuple[float, str]] = []
         self.made: CreatedByUid = FrozenMap()
+        self.created: list[Any] = []
         self.changed: set[str] = set()
+        self.failures = Failures(clock)
+        self.rejected: dict[UserOperation, tuple[int, str]] = {}
+        self.fresh = ""
         self.writes: list[float] = []
         self.last_effect: float | None = None
         self.errors: list[str] = []
@@ -117,12 +150,20 @@ class OperatorCluster:
         self.selected: Collection[str] | None = None
         self._ended: float | None = None
         self._not_found: dict[str, float] = {}
+        self._needs: dict[str, str] = {}
         self._existed: set[str] = set()
         self._updated: dict[str, float] = {}
         self._known: tuple[Any, dict[str, Kind]] | None = None
         self._odd: InjectedFault | None = None
-        self._server = ""
+        self._server = self._cache_server = ""
+        self._frozen_by: InjectedFault | None = None
+        self._deleted: dict[str, str] = {}
+        self._statuses: set[str] = set()
+        self._operations = self._made_at_start = 0
+        self.is_blocked_from_start = False
         self.session.settle()
+        self._revision_seen = self.session.plane.store.revision
+        self._starts_with_resource = any(isinstance(o, CustomResource) for o in config.objects)
 
     # -- The operator's requests ------------------------------------------------------------------
 
@@ -144,6 +185,7 @@ class OperatorCluster:
             sort = READS if request.method in ("GET", "HEAD") else WRITES
             fault = self.fate.of(sort, shape, tuple(inapplicable_faults(shape)))
         self._odd = fault
+        self._notice_changes()
         if fault is not None and fault.what == "conflict":
             touch_object(self.session, path)
             self._odd = None  # the API server decides whether the request conflicts
@@ -154,11 +196,22 @@ class OperatorCluster:
             answer = error_response(
                 500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
             )
+        revision, self._revision_seen = self._revision_seen, self.session.plane.store.revision
         self._note(request, answer, fault, self._record_writes())
+        target = describe_target(request, self._rows())
+        if is_resource_path and fault is None:
+            self.failures.note_response(
+                request, answer, target, lambda: self._is_served(path, target)
+            )
+        if self._revision_seen > revision:
+            self.failures.note_write(target)
+            if request.method in ("POST", "DELETE") and target.split()[0] not in IGNORED_KINDS:
+                self._may_freeze(shape, revision)
+                self._deleted |= {shape: target} if request.method == "DELETE" else {}
         code = answer.code if isinstance(answer, ServerResponse) else 200
         is_needed = code == 404 and is_resource_path and request.method != "DELETE"
         if is_needed and (name := describe_missing(request, self._rows())):
-            self._not_found[name] = self.clock()
+            self._not_found[name], self._needs[name] = self.clock(), target
         if code == 501:  # exec, logs, port forwarding
             self.note_refusal(describe_unanswered(path))
         if fault is not None and fault.what == "elsewhere":
@@ -172,7 +225,48 @@ class OperatorCluster:
         """Apply the current fault and the choice of API server to a request from the operator."""
         if call.client != OPERATOR:
             return call
-        return apply_fault(evolve(call, server=self._server), self._odd)
+        is_cached = request_shape(call.method, call.path).endswith("?resourceVersion=0")
+        server = self._cache_server if is_cached and self._cache_server else self._server
+        return apply_fault(evolve(call, server=server), self._odd)
+
+    def _is_served(self, path: str, target: str) -> bool:
+        """Return False for a removed API version, or a subresource that an object does not have."""
+        subresource, _, name = target.rpartition(" of ")
+        if subresource and name in self._stored_names():
+            return False
+        version = "/".join(path.split("/")[2:4]) if path.startswith("/apis/") else "v1"
+        served = {row.api_version for row in served_kinds(self.session.definitions())}
+        group = version.partition("/")[0]
+        is_known = "." not in group or any(each.startswith(f"{group}/") for each in served)
+        return version in served or not is_known
+
+    def _notice_changes(self) -> None:
+        """Tell ``failures`` what others have changed since the operator's last request."""
+        store = self.session.plane.store
+        events = store.events_after(self._revision_seen)
+        self._revision_seen = store.revision
+        if any(each.current.value.kind not in (*IGNORED_KINDS, "Node") for each in events):
+            self.failures.note_change()
+
+    def _may_freeze(self, event: str, revision: int) -> None:
+        """Stop the cache of a spare API server at ``revision``, if the schedule says so."""
+        fault = self.fate.of(HISTORY, event, ("elsewhere", "stale") if self._frozen_by else ())
+        if fault is not None:
+            self._frozen_by, self.session.frozen[_FROZEN_SERVER] = fault, revision
+            self.tell("  ! the cache of a second API server stops just before this")
+
+    def use_frozen_server(self) -> InjectedFault | None:
+        """Send the operator to the API server whose cache has stopped, and return that fault.
+
+        For ``elsewhere``, the caller restarts the operator.
+        """
+        fault = self._frozen_by
+        if fault is None or self._cache_server or self.fate.is_over:
+            return None
+        self._cache_server = _FROZEN_SERVER
+        self._server = _FROZEN_SERVER if fault.what == "elsewhere" else self._server
+        self.tell(f"  ! {fault.said}")
+        return fault
 
     def _record_writes(self) -> str:
         """Record the effects of the last request. Return a description of what it updated."""
@@ -183,7 +277,8 @@ class OperatorCluster:
             self.made = record_creation(self.made, event)
             if event.kind in IGNORED_KINDS:
                 continue
-            is_heartbeat, is_effect = False, True
+            is_heartbeat, is_effect, is_progress = False, True, True
+            self.created += [event.obj] if event.verb == "created" else []
             self._existed.add(object_name(event.obj))
             if event.verb == "deleted" and is_deleting(event.before):
                 is_effect = False
@@ -191,7 +286,10 @@ class OperatorCluster:
                     description = "the last finalizer is removed"
             elif event.verb == "updated":
                 changes = changed_fields(event.before, event.obj)
-                is_effect = not is_bookkeeping(changes)
+                is_progress = not is_bookkeeping(changes)
+                is_effect = not is_bookkeeping(
+                    [c for c in changes if c[0] != "metadata.finalizers"]
+                )
                 description = describe_changes(event.kind, changes)
                 is_status = all(
                     p.startswith("status.") and not is_kopf_state(p) for p, *_ in changes
@@ -199,13 +297,24 @@ class OperatorCluster:
                 if is_status:
                     last, self._updated[event.uid] = self._updated.get(event.uid, now), now
                     is_heartbeat = now - last >= MIN_HEARTBEAT_INTERVAL_S
+                    is_progress = self._is_new_status(event.obj)
                 elif event.uid not in self.made and not event.obj.metadata.generate_name:
                     self.changed.add(object_name(event.obj))
-            if is_effect:
+            if is_progress:
+                self.failures.note_change()
+            if is_effect and (self._operations or self._starts_with_resource):
                 self.last_effect = now
             if not is_heartbeat:
                 self.writes.append(now)
         return description
+
+    def _is_new_status(self, obj: Any) -> bool:
+        """Return whether an object has never had this status, apart from times and numbers."""
+        status = lasting_status(encode_object(obj).get("status"), self.session.now)
+        key = obj.metadata.uid + "".join(each for each in json_text(status) if not each.isdigit())
+        is_new = key not in self._statuses
+        self._statuses.add(key)
+        return is_new
 
     def _rows(self) -> dict[str, Kind]:
         definitions = self.session.definitions()
@@ -247,11 +356,16 @@ class OperatorCluster:
         if attempt not in self.refused:
             self.tell(f"the operator tries to {attempt}, which is blocked")
         self.refused[attempt] = self.clock()
+        self.is_blocked_from_start |= not (self._operations or self._starts_with_resource)
 
     def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
         """Send a user's request. Return whether it conflicts, so that the user must try again."""
         if operation.method == "DELETE":
             self._existed |= self._stored_names()
+        if not self._operations and not self._starts_with_resource:
+            self._made_at_start = len(self.created)
+        self._operations += 1
+        revision = self.session.plane.store.revision
         kind = MERGE_PATCH if operation.method == "PATCH" else "application/json"
         answer = self.session.call(
             Call(USER, operation.method, operation.path, content_type=kind, body=operation.body)
@@ -261,6 +375,13 @@ class OperatorCluster:
         if not is_retry or code != 409:
             failure = f" and gets HTTP {code}" if code >= 400 else ""
             self.tell(f"a user {operation.words}{failure}{', and retries' * (code == 409)}")
+        if isinstance(answer, HttpResponse) and code >= 400:
+            message = (answer.body or {}).get("message")
+            self.rejected[operation] = code, describe_error(operation.path, code, message)
+        else:
+            self.rejected.pop(operation, None)
+            self.failures.rejections.clear()
+            self._may_freeze(f"user {operation.method} {operation.path}", revision)
         return code == 409
 
     # -- End of the run ---------------------------------------------------------------------------
@@ -269,6 +390,8 @@ class OperatorCluster:
         """Stop injecting faults, heal the nodes, and restart crashed components."""
         self.fate.is_over, self.session.lags = True, False
         self.state_before_rest = self.final_state()
+        if self._is_disturbed:
+            self.failures.note_change()
         plane = self.session.plane
         for action in (
             *map(HealNode, plane.cut),
@@ -280,6 +403,12 @@ class OperatorCluster:
     def finish(self) -> None:
         """Record that the run ends now."""
         self._ended = self.clock()
+        self._notice_changes()
+        self.failures.follow_log()
+
+    @property
+    def _is_disturbed(self) -> bool:
+        return bool(self.fate.struck)
 
     def _is_recent(self, when: float) -> bool:
         return when > (self.clock() if self._ended is None else self._ended) - self.quiet_period
@@ -306,9 +435,38 @@ class OperatorCluster:
     @property
     def awaited(self) -> tuple[str, ...]:
         """Those of ``never_found`` that the operator was retrying, to no effect, at the end."""
-        if self.last_effect is not None and self._is_recent(self.last_effect):
+        failures = self.failures
+        stuck = [each for each in failures.rejections.values() if failures.is_stuck_on(each)]
+        if names := [
+            name
+            for name in self.never_found
+            if any(self._needs[name] == each.target for each in stuck)
+        ]:
+            return tuple(names)
+        if not self.recent_writes or (
+            self.last_effect is not None and self._is_recent(self.last_effect)
+        ):
             return ()
         return tuple(name for name in self.never_found if self._is_recent(self._not_found[name]))
+
+    @property
+    def has_rejections(self) -> bool:
+        """Whether a user operation or a write was rejected, which explains an idle operator."""
+        rejections = self.failures.rejections.values()
+        return bool(self.rejected) or any(each.is_permanent for each in rejections)
+
+    @property
+    def children(self) -> list[Any]:
+        """The existing objects that the operator has created since there is a resource."""
+        plane, created = self.session.plane, self.created[self._made_at_start :]
+        stored = (plane.stored_object(each.kind, key_of(each)) for each in created)
+        return list({key_of(o) + o.kind: o for o in stored if o is not None}.values())
+
+    @property
+    def undone_deletions(self) -> set[str]:
+        """The requests with which the operator deleted an object that exists again."""
+        stored = self._stored_names()
+        return {shape for shape, name in self._deleted.items() if name in stored or "/" not in name}
 
     def final_state(self, also: Collection[str] | None = None) -> Entries:
         """Return the custom resources, the operator's objects, and those named in ``also``.
@@ -329,7 +487,14 @@ class OperatorCluster:
         """
         self.mocks.record_state()
         run = self.session.run
-        run.step(LeaveAlone(int(self.quiet_period), self.recent_writes, undisturbed))
+        stored = self._stored_names()
+        rejected = tuple(
+            each.words
+            for each in self.failures.rejected_for_ever(is_disturbed=self._is_disturbed)
+            if each.is_due(exists=each.target.rpartition(" of ")[2] in stored)
+        )
+        seconds = int(self.quiet_period)
+        run.step(LeaveAlone(seconds, self.recent_writes, undisturbed, self.fresh, rejected))
         unmet = tuple(
             Finding(each.invariant, each.missing)
             for each in run.checker.reached(run.world, run.readings)
@@ -338,10 +503,21 @@ class OperatorCluster:
         )
         run.set_outcome(run.findings + unmet, run.calm)
 
+    def keep_findings(self, names: Collection[str]) -> None:
+        """Drop the findings about the final state, except those of the named invariants."""
+        run = self.session.run
+        run.set_outcome((each for each in run.findings if each.invariant.name in names), run.calm)
+
+    @property
+    def is_wrong(self) -> bool:
+        """Whether the run has ended in a state that no other run should be held to."""
+        return any(each.invariant.name in WRONG_END for each in self.session.run.findings)
+
     @property
     def broken(self) -> tuple[str, ...]:
         """The names of the invariants violated during the run or in its final state."""
-        ended = (each.invariant.name for each in self.session.run.findings)
+        ended = [each.invariant.name for each in self.session.run.findings]
+        ended.sort(key=lambda name: name != REJECTED_REQUEST)  # it is the cause of the others
         names = (*(each.trace.invariant for each in self.session.broken), *ended)
         return tuple(name for name in names if self.selected is None or name in self.selected)
 

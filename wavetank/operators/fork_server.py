@@ -155,6 +155,10 @@ class ForkServer:
                 return f" at {short.removeprefix(f'{Path.cwd()}{os.sep}')}:{line}"
         return ""
 
+    def output_from(self, offset: int) -> bytes:
+        """Return what the operator has printed in this run, from ``offset`` on."""
+        return os.pread(self._output, max(0, os.fstat(self._output).st_size - offset), offset)
+
     def take_output(self) -> tuple[str, ...]:
         """Return the last lines that the operator has printed since the previous call."""
         start = max(0, os.fstat(self._output).st_size - MAX_OUTPUT_BYTES)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator
-from itertools import count, islice
+from itertools import islice
 from typing import Any
 
 from attrs import evolve, field, frozen
@@ -19,29 +19,23 @@ from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.operators import OPERATOR
 from wavetank.model.world import Action
+from wavetank.operators.cluster import WRONG_END
 from wavetank.operators.interface import OperatorRun, OperatorRunner
 from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan, attach_plan
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.request_text import format_names
 from wavetank.operators.runner import PythonRunner
+from wavetank.operators.search_order import Attempt as Attempt
+from wavetank.operators.search_order import SearchOrder
 from wavetank.operators.shrinking import shrink_candidates, symptoms_of
-from wavetank.operators.user_operations import GeneratedUser, Scenario, User, UserOperation
-from wavetank.serve.fault_schedule import (
-    LEADER_LOSS,
-    OPENING_FAULTS,
-    WRITES,
-    FaultSchedule,
-    InjectedFault,
-    enumerate_single_faults,
-)
+from wavetank.operators.status import custom_resources_in, refuses_its_spec
+from wavetank.operators.summary import Coverage
+from wavetank.operators.user_operations import GeneratedUser, User, UserOperation
+from wavetank.serve.fault_schedule import LEADER_LOSS, FaultSchedule, InjectedFault
 from wavetank.serve.recorded_session import describe_divergence, requests_of
 from wavetank.support.errors import BadInput
-from wavetank.support.round_robin import interleave
 from wavetank.traces.trace import Trace
-
-Attempt = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
-"""A plan, and the faults to inject (None: random ones)."""
 
 MAX_SHRINK_RUNS = 60
 """Maximum number of runs spent on shrinking."""
@@ -49,7 +43,11 @@ MAX_SHRINK_RUNS = 60
 RESYNC_PATIENCE_S = 900
 """Extra simulated seconds in which an operator may repair a wrong final state."""
 
-_MAY_HEAL = ("operator_converges_to_fault_free_state", "operator_leaves_no_orphaned_objects")
+_MAY_HEAL = (
+    "operator_converges_to_fault_free_state",
+    "operator_leaves_no_orphaned_objects",
+    *WRONG_END,
+)
 
 
 @frozen
@@ -76,9 +74,12 @@ class OperatorHuntResult:
     - ``interrupted``: whether Ctrl-C stopped the hunt.
     - ``undecided``: the number of runs whose final state could not be judged.
     - ``refused``: what the operator was kept from doing, such as ``connect to db:5432``.
-    - ``is_idle``: whether the operator wrote nothing but kopf's bookkeeping in all runs, so that
-      there was nothing to compare.
+    - ``is_idle``: whether the operator wrote nothing for any resource but a finalizer and kopf's
+      bookkeeping, so that there was nothing to compare.
     - ``never_found``: the objects that the operator requested in vain in the first fault-free run.
+    - ``doubts``: the signs that it does not work even without faults. Any of them rules out a pass.
+    - ``coverage``: what was tried, and how the first fault-free run ended.
+    - ``fault_free``: that run, or None if the hunt was interrupted in it.
     """
 
     found: OperatorCounterexample | None
@@ -92,6 +93,14 @@ class OperatorHuntResult:
     refused: tuple[str, ...] = ()
     is_idle: bool = False
     never_found: tuple[str, ...] = ()
+    doubts: tuple[str, ...] = ()
+    coverage: Coverage = Coverage()
+    fault_free: OperatorRun | None = field(default=None, repr=False, eq=False)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the hunt cannot count as a pass, even if it found nothing."""
+        return bool(self.differs or self.undecided or self.is_idle or self.doubts)
 
     @property
     def counterexamples(self) -> tuple[OperatorCounterexample, ...]:
@@ -116,6 +125,11 @@ class OperatorReplayResult:
     broken: str = ""
     evidence: tuple[str, ...] = ()
     is_decided: bool = True
+
+
+def _is_denial(operation: UserOperation, code: int) -> bool:
+    """Return whether a schema or a validating webhook has denied an edit."""
+    return operation.method == "PATCH" and code in (400, 403, 422)
 
 
 def _runner_of(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
@@ -179,6 +193,8 @@ class OperatorHunt:
     - ``invariants``: the names of the invariants that count, or None for all.
     """
 
+    oracle_type = Oracle
+
     def __init__(
         self,
         program: OperatorProgram | OperatorRunner,
@@ -195,12 +211,17 @@ class OperatorHunt:
         self.config = evolve(config, objects=self.user.initial_objects)
         if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
             self.config = evolve(self.config, nodes=config.nodes[:1])
-        self.oracle = Oracle(lambda plan, each: self.run(plan, plan.oddities, each), self.config)
+        self.oracle = self.oracle_type(
+            lambda plan, each: self.run(plan, plan.oddities, each), self.config
+        )
         self.runs = self.steps = self.undecided = 0
         self.refused: dict[str, None] = {}
         self._has_effects = False
-        self._never_found: tuple[str, ...] = ()
-        self._unusable: set[UserOperation] = set()
+        self.doubts: dict[str, None] = {}
+        self._first: OperatorRun | None = None
+        self._order = SearchOrder(self.user, self.oracle, self.without, self._is_usable)
+        self._untested: dict[UserOperation, str] = {}
+        self._single_faults = self._random_runs = 0
 
     def run(
         self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None, config: Any = None
@@ -210,8 +231,7 @@ class OperatorHunt:
         outcome = self.runner.run(config or self.config, plan.errands, fate)
         outcome.tank.selected = self.invariants
         self._has_effects |= outcome.tank.last_effect is not None
-        if not self.runs:
-            self._never_found = outcome.tank.never_found
+        self._first = self._first or outcome
         self.runs += 1
         self.steps += len(outcome.tank.session.run.actions)
         self.refused |= dict.fromkeys(outcome.tank.refused)
@@ -221,7 +241,8 @@ class OperatorHunt:
         """Run like :meth:`run`, then compare the final state with that of fault-free runs."""
         is_first = not self.runs
         outcome = self.oracle.fault_free(plan)
-        if is_first:
+        if is_first and not outcome.tank.is_wrong:
+            self._refuse_rejected_operations(outcome)
             self._refuse_what_does_nothing(outcome)
         if given == ():
             is_decided = self.oracle.can_judge(outcome) and not outcome.tank.is_cut_short
@@ -231,8 +252,23 @@ class OperatorHunt:
         self.undecided += not is_decided
         return outcome
 
+    def _refuse_rejected_operations(self, outcome: OperatorRun) -> None:
+        """Raise ``BadInput`` if the user's operations or the manifests cannot be meant."""
+        for operation, (code, error) in outcome.tank.rejected.items():
+            if not _is_denial(operation, code):
+                raise BadInput(
+                    f"in a run without faults, a user {operation.words} and gets {error}; the "
+                    "operator cannot be tested until the manifests or the script allow that"
+                )
+        if (awaited := outcome.tank.awaited) and self.invariants is None:
+            raise BadInput(
+                f"{self.runner.name}: in a run without faults, the operator keeps retrying because "
+                f"it does not find {format_names(awaited)}; add what it needs to the manifests, or "
+                "pass --invariant operator_eventually_stops_writing to test it all the same"
+            )
+
     def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
-        """Raise ``BadInput`` if the operator exits, writes nothing or lacks an object."""
+        """Raise ``BadInput`` if the operator exits or writes nothing."""
         name, warning = self.runner.name, "; ".join(outcome.said[-1:])
         blocked = "".join(
             f"; it tried to {each}, which is blocked" for each in islice(self.refused, 2)
@@ -243,18 +279,11 @@ class OperatorHunt:
             raise BadInput(
                 f"{name}: the operator exited in a run without faults: {outcome.ended[0]}{blocked}"
             )
-        if not outcome.tank.writes:
+        if not (outcome.tank.writes or outcome.tank.has_rejections):
             because = f"; its last warning: {warning}" if warning else ""
             raise BadInput(
                 f"{name}: the operator made no API writes in response to any user "
                 f"operation{because}{blocked}"
-            )
-        awaited = outcome.tank.awaited
-        if awaited and outcome.tank.recent_writes and self.invariants is None:
-            raise BadInput(
-                f"{name}: in a run without faults, the operator keeps retrying because it does not "
-                f"find {format_names(awaited)}; add what it needs to the manifests, or pass "
-                "--invariant operator_eventually_stops_writing to report the retries as a violation"
             )
 
     def go(
@@ -273,6 +302,7 @@ class OperatorHunt:
         try:
             for plan, given in self._plans(seed):
                 outcome = self.judged(plan, given)
+                self.note_attempt(plan, given)
                 plan = evolve(plan, oddities=outcome.oddities)
                 last = plan, outcome
                 for name in outcome.tank.broken:
@@ -299,7 +329,25 @@ class OperatorHunt:
             self.undecided,
             tuple(self.refused),
             not self._has_effects and not interrupted,
-            self._never_found,
+            self._first.tank.never_found if self._first else (),
+            tuple(self.doubts),
+            self._coverage(),
+            self._first,
+        )
+
+    def _coverage(self) -> Coverage:
+        faults = self._order.single_faults
+        tested = (each for each in faults if self._untested.keys().isdisjoint(each))
+        return evolve(
+            Coverage.of(self._first.tank) if self._first else Coverage(),
+            scenarios=sum(
+                self._untested.keys().isdisjoint(s.operations) for s in self._order.scenarios
+            ),
+            scenarios_tried=sum(1 for _ in tested),
+            single_faults=sum(map(len, faults.values())),
+            single_faults_tried=self._single_faults,
+            random_runs=self._random_runs,
+            untested=tuple(f"a user {each.words}: {why}" for each, why in self._untested.items()),
         )
 
     def _heals(self, plan: OperatorPlan, name: str, symptoms: set[str]) -> bool:
@@ -322,58 +370,76 @@ class OperatorHunt:
         late = budget.seconds is not None and time.perf_counter() - began > budget.seconds
         return late or (budget.steps is not None and self.steps > budget.steps)
 
-    # -- The order of the search ------------------------------------------------------------------
+    # -- What the runs have tested ----------------------------------------------------------------
 
     def _plans(self, seed: int) -> Iterator[Attempt]:
-        """Yield the opening faults of the first scenario, then go round all sources of runs.
+        return self._order.attempts(seed)
 
-        Each scenario ends right after the operation that it tests, because a later operation can
-        repair the damage: deleting a resource erases a failed creation.
-        """
-        first, *others = self.user.scenarios()
-        start = OperatorPlan(seed, first.operations)
-        opening = self._single_faults(seed, first)
-        yield next(opening)
-        counts = self.oracle.fault_free(start).tank.fate.counts
-        creations = sum(
-            sort == WRITES and where.startswith("POST") and not where.endswith("/events")
-            for sort, where in counts
-        )
-        yield from islice(opening, creations * OPENING_FAULTS)
-        later = interleave(self._single_faults(seed, each) for each in others)
-        yield from interleave((later, opening, later, self._random_plans(seed)))
-
-    def _single_faults(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:
-        """Yield a scenario without faults, then with each fault that its base does not have."""
-        plan = OperatorPlan(seed, scenario.operations)
-        if not self._is_usable(plan):
+    def note_attempt(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> None:
+        """Count a run of the search. Without faults, also note what keeps it from being a pass."""
+        self._random_runs += given is None
+        self._single_faults += bool(given)
+        if given != ():
             return
-        yield plan, ()
-        calm, tried = self.oracle.fault_free(plan), None
-        if scenario.base:
-            tried = self.oracle.fault_free(OperatorPlan(seed, scenario.base)).tank.fate.counts
-        if self.oracle.can_judge(calm):
-            for each in enumerate_single_faults(calm.tank.fate.counts, tried):
-                if each.what not in self.without:
-                    yield plan, (each,)
-
-    def _random_plans(self, seed: int) -> Iterator[Attempt]:
-        for number in count(seed * 100_000):
-            operations = self.user.random_operations(number)
-            plan = OperatorPlan(number, tuple(o for o in operations if o not in self._unusable))
-            if self._is_usable(plan):
-                yield plan, None
+        is_first = not self._order.single_faults
+        self._order.note_fault_free(plan)
+        outcome = self.oracle.fault_free(plan)
+        if outcome.tank.is_wrong:
+            if is_first:  # only if that invariant is not selected does the hunt go on
+                self.doubts["the first run ends wrongly without faults, so none is injected"] = None
+            return
+        doubts = self.oracle.doubts(outcome)
+        doubts += self.oracle.complaints(outcome) if is_first else []
+        if is_first or not self.doubts:
+            after = "" if is_first else f" after a user {plan.errands[-1].words}"
+            self.doubts |= dict.fromkeys(f"without faults{after}, {each}" for each in doubts)
+        for each, (_, error) in outcome.tank.rejected.items():
+            self.doubts[f"without faults, a user {each.words} and gets {error}"] = None
 
     def _is_usable(self, plan: OperatorPlan) -> bool:
-        """Return False if the operator keeps failing on a guessed value even without faults.
+        """Return False if a generated operation is denied, or is invalid for the operator.
 
-        The value is probably invalid, and no later run uses it.
+        No later run uses that operation.
         """
-        guesses = {each for each in plan.errands if each.is_guess}
-        if guesses and self.oracle.fault_free(plan).tank.recent_writes:
-            self._unusable |= guesses
+        if not isinstance(self.user, GeneratedUser):
+            return True
+        if not self._untested.keys().isdisjoint(plan.errands):
             return False
+        outcome = self.oracle.fault_free(plan)
+        is_scenario = any(each.operations == plan.errands for each in self._order.scenarios)
+        for place, each in enumerate(plan.errands):
+            code, why = outcome.tank.rejected.get(each, (0, ""))
+            if code and not (each.is_guess or _is_denial(each, code)):
+                continue
+            if code == 404 and not is_scenario:  # the child does not exist at that point
+                return False
+            why = why or self._objection(evolve(plan, errands=plan.errands[: place + 1]), outcome)
+            if why:
+                self._untested[each] = why
+                self.user.avoided.add(each)
+                return False
         return True
+
+    def _objection(self, plan: OperatorPlan, whole: OperatorRun) -> str:
+        """Return why the operator cannot work with what the last operation sets, or ""."""
+        operation = plan.errands[-1]
+        if operation.method != "PATCH" and not (operation.is_guess and operation.method == "POST"):
+            return ""
+
+        def trouble(outcome: OperatorRun) -> str:
+            tank = outcome.tank
+            if any(map(refuses_its_spec, custom_resources_in(tank.session.plane))):
+                return "the operator declines it in the status"
+            if tank.awaited:
+                return f"the operator needs {format_names(tank.awaited)}"
+            is_failing = tank.is_wrong or tank.recent_writes or self.oracle.doubts(outcome)
+            return "the operator keeps failing on it" if operation.is_guess and is_failing else ""
+
+        if not (why := trouble(whole)) or (self._first and trouble(self._first)):
+            return ""
+        if why.endswith("status"):
+            return trouble(self.oracle.fault_free(plan))
+        return trouble(self.oracle.fault_free(self.oracle.fresh_plan(plan)))
 
     # -- Shrinking --------------------------------------------------------------------------------
 

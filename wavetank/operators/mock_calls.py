@@ -164,6 +164,7 @@ class MockCalls:
         if is_write := self._compared != before:
             tank.writes.append(tank.clock())
             tank.last_effect = tank.clock()
+            tank.failures.note_change()
             self._told.clear()
         if is_write or fault or words not in self._told:  # polling is reported once
             self._told.add(words)

@@ -22,6 +22,7 @@ VERBS: Mapping[str, str] = {
 MAX_CHANGES = 4
 """Maximum number of changed fields that are listed for one write."""
 MAX_VALUE_LENGTH = 60
+MAX_ERROR_LENGTH = 400
 MAX_NAMES = 4
 
 KOPF_STATE = "kopf's handler state"
@@ -66,10 +67,26 @@ def describe_unanswered(path: str) -> str:
     return f"use the subresource {part}"
 
 
-def format_names(names: Sequence[str]) -> str:
+def describe_target(request: IncomingRequest, rows: Mapping[str, Kind]) -> str:
+    """Name what a request is about, whatever its version: ``status of Pod default/web``."""
+    _, namespace, parts = _split_path(request)
+    kind = rows[parts[0]].kind if parts and parts[0] in rows else "".join(parts[:1])
+    name = parts[1] if len(parts) > 1 else _name_from_body(request)
+    return f"{f'{parts[2]} of ' if len(parts) > 2 else ''}{kind} {namespace}{name}".rstrip("/ ")
+
+
+def describe_error(path: str, code: int, message: object) -> str:
+    """Describe a response: ``HTTP 403: ...``. What might quote a Secret's value is left out."""
+    text = " ".join(str(message or "").split())
+    if not text or ("/secrets" in path and code in (400, 422)):
+        return f"HTTP {code}"
+    return f"HTTP {code}: {text[:MAX_ERROR_LENGTH]}{'...' * (len(text) > MAX_ERROR_LENGTH)}"
+
+
+def format_names(names: Sequence[str], limit: int = MAX_NAMES) -> str:
     """List the first few names, and count the others."""
-    more = len(names) - MAX_NAMES
-    return ", ".join(names[:MAX_NAMES]) + (f", and {more} more" if more > 0 else "")
+    more = len(names) - limit
+    return ", ".join(names[:limit]) + (f", and {more} more" if more > 0 else "")
 
 
 def _split_path(request: IncomingRequest) -> tuple[str, str, list[str]]:

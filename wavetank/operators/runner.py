@@ -75,6 +75,7 @@ def run_operator(
     server = _fork_server(program, Path.cwd(), os.getpid())
     try:
         tank = OperatorSimulation(config, errands, fate, patience)
+        tank.failures.read_log = server.output_from
         supervisor = _Supervisor(server, tank)
         supervisor.run()
     except BaseException:
@@ -148,6 +149,8 @@ class _Supervisor:
             case "log", message, is_error, raised:
                 if len(self.warnings) < MAX_WARNINGS:
                     self.warnings.append(f"{message} {raised}".rstrip())
+                if raised or is_error:
+                    self._tank.failures.note_error(f"{message} {raised}")
                 if raised:
                     self._tank.note_error(raised)
                 elif is_error:

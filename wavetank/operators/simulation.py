@@ -42,6 +42,8 @@ RETRY_INTERVAL_S = 5.0
 """Seconds before a user retries a request that got a 409."""
 MAX_ATTEMPTS = 60
 """Number of times a user sends one request before the faults stop, and again afterwards."""
+REWIND_AFTER_S = (35.0, 65.0)
+"""Seconds after the last user operation at which the operator meets a cache that has stopped."""
 QUIET_PERIOD_S = 150.0
 """Seconds without a write after which the operator counts as converged."""
 CONVERGENCE_TIMEOUT_S = 600.0
@@ -244,6 +246,19 @@ class OperatorSimulation(OperatorCluster):
     def begin(self) -> None:
         """Start the sequence of user operations."""
         self._errand(0)
+
+    def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
+        """Send a user's request. After the last one, the operator may meet a stale API server."""
+        conflicts = super().perform(operation, is_retry=is_retry)
+        if not conflicts and self.fate.counts[USERS, ""] == len(self.errands):
+            for seconds in REWIND_AFTER_S:
+                self.agenda.after(seconds, self._rewind)
+        return conflicts
+
+    def _rewind(self) -> None:
+        fault = self.use_frozen_server()
+        if fault is not None and fault.what == "elsewhere":
+            self.kill(1)
 
     def _errand(self, number: int) -> None:
         if number == len(self.errands):

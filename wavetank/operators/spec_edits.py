@@ -28,6 +28,7 @@ MAX_EDITS = 24
 """Maximum number of edits per resource."""
 
 _SIZE_FIELD = re.compile("(replicas?|size|count|instances|members|nodes|workers)$", re.I)
+_VOLUME_FIELD = re.compile("storage|volume|disk|persistence|capacity|size", re.I)
 _VERSION_FIELD = re.compile("(image|tag|version)$", re.I)
 _IDENTITY_FIELD = re.compile("(name|ref|selector|matchLabels|class)$", re.I)
 """Strings in or below these fields refer to something else, or are usually immutable."""
@@ -38,16 +39,18 @@ class SpecEdit:
     """An edit: the ``field``, its new ``value``, and the merge ``patch`` that sets it.
 
     ``is_guess``: whether the schema leaves open that the value makes sense.
+    ``revert``: the edit that undoes it, for a count or a switch.
     """
 
     field: str
     value: Any
     patch: Any
     is_guess: bool
+    revert: SpecEdit | None = None
 
 
 def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdit]:
-    """Return edits of a resource: sizes first, then versions, then the shallowest other fields."""
+    """Return edits of a resource: counts, volume sizes, versions, then the shallowest fields."""
     definitions = (each for each in objects if isinstance(each, CustomResourceDefinition))
     rows = {names: row for each in definitions for names, row in defined_kinds(each)}
     row = rows.get((resource.api_version, resource.custom_kind))
@@ -62,8 +65,13 @@ def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdi
             new = evolve(resource, spec=freeze(edited["spec"]), rest=freeze(rest))
             if not custom_causes(new, resource, Terms(row=row)):
                 field = "".join(f"[{p}]" if isinstance(p, int) else f".{p}" for p in path)
-                is_known = "enum" in node or isinstance(value, bool) or _rank(path, value) == 0
-                yield SpecEdit(field[1:], other, _merge_patch(edited, path), not is_known)
+                is_reversible = isinstance(value, bool) or _rank(path, value) == 0
+                is_known = "enum" in node or is_reversible or _rank(path, value) == 1
+                revert = SpecEdit(field[1:], value, _merge_patch(content, path), False)
+                patch = _merge_patch(edited, path)
+                yield SpecEdit(
+                    field[1:], other, patch, not is_known, revert if is_reversible else None
+                )
 
     fields = [
         (path, value, node)
@@ -78,7 +86,10 @@ def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdi
 def _rank(path: Path, value: Any) -> int:
     if type(value) is int and _SIZE_FIELD.search(field_name(path)):
         return 0
-    return 1 if _VERSION_FIELD.search(field_name(path)) else 2
+    is_volume = any(_VOLUME_FIELD.search(str(each)) for each in path)
+    if is_volume and re.fullmatch(r"\d+[MGT]i?", str(value)):
+        return 1
+    return 2 if _VERSION_FIELD.search(field_name(path)) else 3
 
 
 def _other_values(path: Path, value: Any, node: Node) -> Iterator[Any]:

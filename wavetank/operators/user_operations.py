@@ -1,24 +1,30 @@
-"""User operations around an operator: creating, editing and deleting its resources and Namespaces.
+"""User operations around an operator: on its resources, their children, and Namespaces.
 
 The operations are derived from the user's manifests and a seed. Each is an ordinary API request.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import json
+from collections.abc import Mapping, Sequence
 from itertools import count
 from random import Random
 from typing import Any, Protocol
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
+from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.patch import merge_patch
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.operators.spec_edits import spec_edits
+from wavetank.model.worlds.served_cluster import SYSTEM_NAMESPACES
+from wavetank.operators.spec_edits import SpecEdit, spec_edits
 from wavetank.serve.discovery import served_kinds
 from wavetank.serve.faults import MERGE_PATCH as MERGE_PATCH
 from wavetank.support.errors import BadInput
@@ -26,6 +32,18 @@ from wavetank.support.round_robin import interleave
 
 MAX_EDIT_SCENARIOS = 6
 """Number of edits that are tested with single faults. Random runs use all edits."""
+MAX_CHILD_SCENARIOS = 8
+"""Likewise, the number of the operator's objects that are deleted."""
+
+_KEPT_KINDS = {
+    *RETAINED_KINDS,
+    *RUN_ONCE_KINDS,
+    "PersistentVolume",
+    "Namespace",
+    CustomResourceDefinition.kind,
+}
+_OPERATOR_KINDS = ("Deployment", "RoleBinding")
+"""Kinds whose presence suggests that the operator runs in a Namespace."""
 
 
 @frozen
@@ -34,7 +52,7 @@ class UserOperation:
 
     - ``words``: a description of the operation, for reports.
     - ``method``, ``path``, ``body``: the HTTP request.
-    - ``is_guess``: whether it sets a generated value, which may be invalid for the operator.
+    - ``is_guess``: whether it has a generated value or target, which may be invalid.
     """
 
     words: str
@@ -84,23 +102,36 @@ def custom_resources_of(config: KubeConfig) -> tuple[CustomResource, ...]:
     return resources
 
 
+def _definitions(config: KubeConfig) -> list[CustomResourceDefinition]:
+    return [each for each in config.objects if isinstance(each, CustomResourceDefinition)]
+
+
 def collection_paths(config: KubeConfig) -> dict[str, str]:
     """Return each custom kind's collection path, with ``{namespace}`` in it if namespaced."""
-    definitions = [obj for obj in config.objects if isinstance(obj, CustomResourceDefinition)]
     paths = {}
-    for row in served_kinds(definitions):
+    for row in served_kinds(_definitions(config)):
         scope = "/namespaces/{namespace}" if row.namespaced else ""
         paths[row.name] = f"/apis/{row.api_version}{scope}/{row.plural}"
     return paths
 
 
+def collection_of(obj: Any, config: KubeConfig) -> str:
+    """Return the path of an object's collection, in the version that the object names."""
+    version = encode_object(obj)["apiVersion"]
+    rows = [row for row in served_kinds(_definitions(config)) if row.name == obj.kind]
+    row = next((each for each in rows if each.api_version == version), rows[0])
+    scope = f"/namespaces/{obj.metadata.namespace or 'default'}" if row.namespaced else ""
+    return f"/{'apis' if '/' in row.api_version else 'api'}/{row.api_version}{scope}/{row.plural}"
+
+
 @frozen
 class _Subject:
-    """The operations on one object."""
+    """The operations on one object. ``reverts`` has the undoing of some of the ``edits``."""
 
     create: UserOperation
     edits: Operations
     delete: UserOperation
+    reverts: Mapping[UserOperation, UserOperation] = {}
 
 
 class GeneratedUser:
@@ -108,30 +139,59 @@ class GeneratedUser:
 
     A resource that another one names is created before it and outlasts it, since a dangling
     reference would be the user's mistake.
+
+    ``avoided``: the operations that random runs leave out.
     """
 
     def __init__(self, config: KubeConfig) -> None:
         self.initial_objects = tuple(o for o in config.objects if not isinstance(o, CustomResource))
+        self.avoided: set[UserOperation] = set()
         resources = custom_resources_of(config)
         referrers = {id(each): _count_referrers(each, resources) for each in resources}
         ordered = sorted(resources, key=lambda each: -referrers[id(each)])
+        self._config = config
         self._resources = [_resource(each, config) for each in ordered]
         self._required = sum(map(bool, referrers.values()))
         self._namespace = _new_namespace(config)
+        self._namespace_deletion = _namespace_deletion(ordered, config, self._namespace)
+        self._child_deletions: Operations = ()
+
+    def add_children(self, children: Sequence[Any]) -> None:
+        """Let the user delete the operator's objects, except for data and finished work."""
+        by_kind: dict[str, list[UserOperation]] = {}
+        known = {row.name for row in served_kinds(_definitions(self._config))}
+        for each in children:
+            if each.kind in known - _KEPT_KINDS and not each.metadata.generate_name:
+                operation = evolve(_deletion(each, self._config), is_guess=True)
+                by_kind.setdefault(each.kind, []).append(operation)
+        self._child_deletions = tuple(interleave(map(iter, by_kind.values())))
 
     def scenarios(self) -> Sequence[Scenario]:
         """Return the creation of all resources, and that followed by each other kind of change."""
         created = tuple(each.create for each in self._resources)
         deleted = tuple(each.delete for each in reversed(self._resources))
         edits = [*interleave(iter(each.edits) for each in self._resources)][:MAX_EDIT_SCENARIOS]
+        reverts = {edit: undo for each in self._resources for edit, undo in each.reverts.items()}
+        undone = [(*created, edit, reverts[edit]) for edit in edits if edit in reverts]
+        undone += [(*each, each[-2]) for each in undone[:1]]  # creates again what was deleted
+        children = self._child_deletions[:MAX_CHILD_SCENARIOS]
         endings: list[Operations] = [
             *((edit,) for edit in edits[:1]),
             deleted,
-            (*deleted, *created),
-            (self._namespace.create,),
-            *((edit,) for edit in edits[1:]),
+            *interleave(((each,) for each in group) for group in (children, edits[1:])),
         ]
-        return [Scenario(created), *(Scenario((*created, *each), created) for each in endings)]
+        endings.insert(min(4, len(endings)), (*deleted, *created))
+        is_moved = self._namespace_deletion[:1] == (self._namespace.create,)
+        namespace = Scenario(self._namespace_deletion, () if is_moved else created)
+        changed = [Scenario((*created, *each), created) for each in endings]
+        return [
+            Scenario(created),
+            *changed[:5],
+            *([namespace] if namespace.operations else []),
+            *changed[5:],
+            *(Scenario(each, each[:-1]) for each in undone),
+            Scenario((*created, self._namespace.create), created),
+        ]
 
     def lifecycle(self) -> Operations:
         """Return operations that create, edit, delete and recreate each custom resource."""
@@ -153,7 +213,10 @@ class GeneratedUser:
                 pending.append([each.create, *edits, *ending])
         while any(pending):
             interleaved.append(random.choice([life for life in pending if life]).pop(0))
-        return tuple(interleaved)
+        if self._child_deletions and random.random() < 0.25:
+            place = random.randint(1, len(interleaved))
+            interleaved.insert(place, random.choice(self._child_deletions))
+        return tuple(each for each in interleaved if each not in self.avoided)
 
 
 def lifecycle_operations(config: KubeConfig) -> tuple[UserOperation, ...]:
@@ -179,23 +242,86 @@ def _count_referrers(resource: CustomResource, resources: Sequence[CustomResourc
     return len(named) - 1
 
 
+def _creation(obj: Any, config: KubeConfig) -> UserOperation:
+    body = json_text(encode_object(obj))
+    return UserOperation(f"creates {object_name(obj)}", "POST", collection_of(obj, config), body)
+
+
+def _deletion(obj: Any, config: KubeConfig) -> UserOperation:
+    path = f"{collection_of(obj, config)}/{obj.metadata.name}"
+    return UserOperation(f"deletes {object_name(obj)}", "DELETE", path)
+
+
 def _resource(resource: CustomResource, config: KubeConfig) -> _Subject:
-    data, meta = encode_object(resource), resource.metadata
-    collection = collection_paths(config)[resource.kind].format(
-        namespace=meta.namespace or "default"
-    )
-    path, label = f"{collection}/{meta.name}", object_name(resource)
+    delete = _deletion(resource, config)
 
-    def edits() -> Iterator[UserOperation]:
-        for edit in spec_edits(resource, config.objects):
-            words = f"sets {edit.field} of {label} to {json_text(edit.value)}"
-            yield UserOperation(words, "PATCH", path, json_text(edit.patch), edit.is_guess)
+    def operation(edit: SpecEdit) -> UserOperation:
+        words = f"sets {edit.field} of {object_name(resource)} to {json_text(edit.value)}"
+        return UserOperation(words, "PATCH", delete.path, json_text(edit.patch), edit.is_guess)
 
-    return _Subject(
-        UserOperation(f"creates {label}", "POST", collection, json_text(data)),
-        tuple(edits()),
-        UserOperation(f"deletes {label}", "DELETE", path),
+    edits = spec_edits(resource, config.objects)
+    reverts = {operation(each): operation(each.revert) for each in edits if each.revert}
+    return _Subject(_creation(resource, config), tuple(map(operation, edits)), delete, reverts)
+
+
+def _namespace_deletion(
+    resources: Sequence[CustomResource], config: KubeConfig, spare: _Subject
+) -> Operations:
+    """Return operations that create the resources, and delete the Namespace of the last one.
+
+    If it is a system Namespace or the operator's own, they are created in the ``spare`` one
+    instead, with copies of the ConfigMaps and Secrets that they name.
+    """
+    home = next((r.metadata.namespace for r in reversed(resources) if r.metadata.namespace), "")
+    if not home:
+        return ()
+    inside = [each for each in config.objects if each.metadata.namespace == home]
+    if home not in SYSTEM_NAMESPACES and not any(o.kind in _OPERATOR_KINDS for o in inside):
+        created = (_creation(each, config) for each in resources)
+        return (*created, _deletion(Namespace(ObjectMeta(home, "")), config))
+    specs = json_text([thaw(each.spec) for each in resources])
+    name = spare.delete.path.rpartition("/")[2]
+    named = [o for o in inside if o not in resources and json_text(o.metadata.name) in specs]
+    copies = (
+        evolve(each, metadata=evolve(each.metadata, namespace=name)) if each in inside else each
+        for each in (*(o for o in named if o.kind in ("ConfigMap", "Secret")), *resources)
     )
+    created = (evolve(_creation(each, config), is_guess=True) for each in copies)
+    return (spare.create, *created, spare.delete)
+
+
+def fresh_start(operations: Operations, config: KubeConfig) -> Operations:
+    """Return operations that ask for the same, but edit no resource and delete no child.
+
+    An edit becomes part of the resource's creation. A resource that ``config`` starts with is
+    deleted and created again.
+    """
+    initial = {
+        _deletion(o, config).path: o for o in config.objects if isinstance(o, CustomResource)
+    }
+    deleted = {each.path.rpartition("/")[2] for each in operations if each.method == "DELETE"}
+    given = {_deletion(o, config).path for o in config.objects if o.metadata.name in deleted}
+    custom = tuple(f"/apis/{o.metadata.name.partition('.')[2]}/" for o in _definitions(config))
+    result: list[UserOperation] = []
+    created: dict[str, int] = {}
+    for each in operations:
+        if each.method == "PATCH" and each.path in initial:
+            resource = initial.pop(each.path)
+            result += (_deletion(resource, config), _creation(resource, config))
+            created[each.path] = len(result) - 1
+        if each.method == "PATCH" and each.path in created and each.path.startswith(custom):
+            creation = result[created[each.path]]
+            body = merge_patch(json.loads(creation.body), json.loads(each.body))
+            result[created[each.path]] = evolve(creation, body=json_text(body))
+        elif each.method != "DELETE" or each.path in created or each.path in given:
+            if each.method == "POST":
+                created[f"{each.path}/{json.loads(each.body)['metadata'].get('name')}"] = len(
+                    result
+                )
+            elif each.method == "DELETE":
+                initial.pop(each.path, None)
+            result.append(each)
+    return tuple(result)
 
 
 def _new_namespace(config: KubeConfig) -> _Subject:

@@ -23,6 +23,7 @@ WRITES = "write"
 WATCH = "watch"
 CONTROLLERS = "controllers"
 USER = "user"
+HISTORY = "history"
 
 
 @frozen
@@ -91,10 +92,25 @@ FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
         FaultType("away", "happens while the operator is down for {seconds:g} s", (10, 90)),
         FaultType("soon", "follows after only {seconds:g} s", (5, 1, 0.05)),
     ),
+    HISTORY: (
+        FaultType("elsewhere", "the operator restarts against the stale API server"),
+        FaultType("stale", "the operator's cached reads reach the stale API server"),
+    ),
 }
-"""The fault types for reads, writes, watch events, controller runs and user operations."""
+"""The fault types for reads, writes, watch events, controller runs and user operations.
 
-FAULT_ONE_IN: Mapping[str, int] = {READS: 16, WRITES: 8, WATCH: 8, CONTROLLERS: 16, USER: 3}
+Those of ``HISTORY`` stop an API server's cache just before a creation, deletion or user operation.
+An operator meets that server after the last user operation.
+"""
+
+FAULT_ONE_IN: Mapping[str, int] = {
+    READS: 16,
+    WRITES: 8,
+    WATCH: 8,
+    CONTROLLERS: 16,
+    USER: 3,
+    HISTORY: 32,
+}
 """Fault rate per category: on average, one event in this many gets a fault."""
 
 MAX_FAULTS_PER_RUN = 6
@@ -135,6 +151,8 @@ class InjectedFault:
                 return f"round {self.number} of the built-in controllers {said}"
             case "user":
                 return f"user operation {self.number} {said}"
+            case "history":
+                return f"an API server's cache stops just before {self.where}{which}; later, {said}"
             case _:
                 return f"{self.where}{which} {said}"
 
@@ -144,7 +162,6 @@ SINGLE_FAULT_ORDER = (
     (WRITES, "killed"),
     (WRITES, "lost"),
     (WRITES, "slow"),
-    (WRITES, "elsewhere"),
     (WRITES, "conflict"),
     (WRITES, "throttled"),
     (USER, "away"),
@@ -152,10 +169,12 @@ SINGLE_FAULT_ORDER = (
     (WATCH, "late"),
     (WATCH, "dropped"),
     (READS, "unavailable"),
-    (READS, "stale"),
     (CONTROLLERS, "late"),
 )
-"""Fault types that are tried one at a time, most revealing first within each category."""
+"""Fault types that are tried one at a time, most revealing first within each category.
+
+Stale reads are aimed instead (``HISTORY``); only random runs use their fixed lags.
+"""
 
 OPENING_FAULTS = 3
 """Number of fault types that every distinct creation gets before anything else is tried."""
@@ -194,6 +213,8 @@ def enumerate_single_faults(
     writes: list[Iterator[InjectedFault]] = []
     others: dict[str, list[Iterator[InjectedFault]]] = {}
     for sort, where in counts:
+        if sort == HISTORY:
+            continue
         if sort != WRITES:
             group = others.setdefault(sort, [])
         elif where.endswith("/events"):

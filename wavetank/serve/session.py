@@ -159,6 +159,7 @@ class Session:
     - ``seen``: the observations made while the last request was handled.
     - ``alter``: a hook that may modify each request before it reaches the API server.
     - ``lags``: whether the spare API servers lag behind etcd.
+    - ``frozen``: for a spare API server, the revision at which it stays instead of its usual lag.
     - ``loses_leader``: whether a replicated etcd loses its leader during the next request.
     - ``struck``, ``fault_client``: the faults so far and their only client, for the trace.
     - ``earlier``: if set, it takes the older actions over from ``run``.
@@ -186,6 +187,7 @@ class Session:
         self._folder, self._on_broken = folder, on_broken
         self.alter: Callable[[Call], Call] = lambda call: call
         self.lags = True
+        self.frozen: dict[str, int] = {}
         self.loses_leader = False
         self.struck: Sequence[InjectedFault] = ()
         self.fault_client = ""
@@ -445,7 +447,8 @@ class Session:
         while len(past) > 1 and past[1][0] <= self.now - max(SPARE_SERVER_LAGS):
             past.popleft()
         visible = [revision for moment, revision in past if moment <= self.now - lag]
-        latest = max(visible, default=0) if self.lags else self.plane.store.revision
+        lagging = self.frozen.get(server, max(visible, default=0))
+        latest = lagging if self.lags else self.plane.store.revision
         while (cache := self.plane.servers[server].cache) and cache.revision < latest:
             self.act(ServerReceives(server))
 

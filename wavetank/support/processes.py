@@ -121,6 +121,13 @@ class Process:
                 log.write(line)
                 on_line(line.decode(errors="replace"))
 
+    def log_from(self, offset: int) -> bytes:
+        """Return the program's output from ``offset`` on."""
+        with suppress(OSError), self.log.open("rb") as log:
+            log.seek(offset)
+            return log.read()
+        return b""
+
     def wait_until(self, is_ready: Callable[[], bool], timeout: float, interval: float) -> None:
         """Call ``is_ready`` every ``interval`` seconds until it returns True.
 

@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
-from typing import Any
+from typing import Any, cast
 
 from attrs import evolve, frozen
 
 from wavetank.hunts.budget import Budget
 from wavetank.invariants.served.final_state import OPTIONAL, Entries, describe_final_differences
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.operators.cluster import OperatorCluster
+from wavetank.operators.cluster import WRONG_END, OperatorCluster
 from wavetank.operators.hunt import Attempt, OperatorCounterexample, OperatorHunt
 from wavetank.operators.interface import OperatorRun
 from wavetank.operators.lifecycle import RESTART, waiting_for
@@ -27,6 +27,7 @@ from wavetank.operators.process.runner import ProcessRunner
 from wavetank.operators.process.simulated_time import SimulatedTimeSimulation
 from wavetank.operators.process.simulation import ProcessSimulation, Waiting
 from wavetank.operators.shrinking import symptoms_of
+from wavetank.operators.status import complaints_of, custom_resources_in
 from wavetank.operators.user_operations import Operations, User
 from wavetank.serve.fault_schedule import InjectedFault
 
@@ -91,6 +92,13 @@ def _is_unfinished(outcome: OperatorRun, name: str) -> bool:
     return name in at_end and name not in _ENDLESS
 
 
+def _seems_done(tank: OperatorCluster) -> bool:
+    resources = custom_resources_in(tank.session.plane)
+    tank.failures.follow_log()
+    is_failing = tank.failures.errors or any(map(complaints_of, resources))
+    return bool(tank.rejected) or (bool(tank.writes) and not is_failing)
+
+
 class ProcessHunt(OperatorHunt):
     """A search for bugs in the operator that ``command`` starts.
 
@@ -104,6 +112,8 @@ class ProcessHunt(OperatorHunt):
     - ``unrepeated``: the violations that were not reported because they did not repeat.
     - ``premature``: those that were not reported because a longer timer could end them.
     """
+
+    oracle_type = _RevisableOracle
 
     def __init__(
         self,
@@ -123,10 +133,8 @@ class ProcessHunt(OperatorHunt):
         waiting = Waiting(MIN_QUIET_S, patience, self.limit, lambda tank: True)
         self._process = ProcessRunner(command, waiting)
         super().__init__(self._process, config, without, user=user, invariants=invariants)
-        self._oracle = _RevisableOracle(
-            lambda plan, each: self.run(plan, plan.oddities, each), self.config
-        )
-        self.oracle, self.max_runs = self._oracle, max_runs
+        self._oracle = cast(_RevisableOracle, self.oracle)
+        self.max_runs = max_runs
         self.on_run: Callable[[str], None] = lambda phase: None
         self.repetitions: dict[tuple[str, OperatorPlan], Repetitions] = {}
         self.other_violations: set[str] = set()
@@ -188,7 +196,7 @@ class ProcessHunt(OperatorHunt):
             is_first = not self.runs
 
             def is_done(tank: OperatorCluster) -> bool:
-                return not is_confirming and (bool(tank.writes) or not is_first)
+                return not is_confirming and (not is_first or _seems_done(tank))
 
             return Waiting(quiet, self.patience, self.limit, is_done)
         patience = short if is_reference or self._is_hasty(operations) else self.patience
@@ -243,6 +251,10 @@ class ProcessHunt(OperatorHunt):
             return True
         expected = self._oracle.expected(plan.errands) or []
         was_reference_early = name == FINAL_STATE_INVARIANT and _meets(outcome.tank, expected)
+        if not plan.oddities:
+            was_reference_early = (
+                name in WRONG_END and not self.oracle.fault_free(plan).tank.is_wrong
+            )
         if isinstance(outcome.tank, SimulatedTimeSimulation):
             was_hasty = outcome.tank.is_hurried and _is_unfinished(outcome, name)
         else:

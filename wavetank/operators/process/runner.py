@@ -75,5 +75,5 @@ def _require_work(tank: ProcessSimulation) -> None:
             f"sent no request within {tank.waiting.limit:g} s; it must use $KUBECONFIG, or get "
             "{kubeconfig} as an argument, and a slow start needs a larger --patience"
         )
-    if not tank.writes and not tank.is_cut_short:
+    if not (tank.writes or tank.is_cut_short or tank.has_rejections):
         raise tank.process.error("made no API writes in response to any user operation")

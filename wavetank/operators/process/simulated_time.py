@@ -80,6 +80,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
         self._cluster_due = self._operator_due = inf
         super().__init__(*arguments, **options)
         self.agenda.on_time = self._set_clocks
+        self.failures.clock = lambda: 0.0  # late timers would look like back-off
         self.is_hurried = self._is_restless = self._is_electing = False
         minutes = (len(self.errands) * 2 * OPERATION_INTERVAL_S + RECOVERY_S) // 60
         self._end_time = minutes * 60 + 30  # between two runs of any cron schedule

@@ -130,6 +130,13 @@ class ProcessSimulation(OperatorSimulation):
         self._polled = self._deadline = monotonic()
         self.pod = OperatorPod(self, name, command, home)
         self._listener, self.process = self.pod.listener, self.pod.process
+        self.failures.read_log = self.process.log_from
+        self._began = self._operator_time()
+        self.failures.clock = self._operator_time
+
+    def tell(self, words: str) -> None:
+        """Add an event to the report, on the operator's clock: the cluster's may skip ahead."""
+        self.story.append((self._operator_time() - self._began, words))
 
     # -- The course of a run ----------------------------------------------------------------------
 

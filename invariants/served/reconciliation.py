@@ -1,0 +1,242 @@
+"""Invariants for an external operator that need no fault: it must do what users ask of it.
+
+They are the counterparts of the ``controller_*`` invariants, with the same exemptions. Those
+restart a model controller on a copy of the state. A real operator is instead compared with another
+run (``fresh_start.py``).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS, is_paused
+from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE
+from wavetank.invariants.served.final_state import (
+    Entries,
+    describe_final_differences,
+    final_state,
+    mock_entries,
+    object_name,
+)
+from wavetank.invariants.served.fresh_start import kind_in
+from wavetank.invariants.served.operators import (
+    CreatedByUid,
+    made_by_the_operator,
+    state_of_the_mocks,
+)
+from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.json_text import json_text, json_value
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.wire import thaw
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.operators import OPERATOR, USER, LeftAlone
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+Names = frozenset[str]
+
+_PROTECTION_FIELD = re.compile("(delet|terminat).*protect|prevent.*(delet|destr)", re.IGNORECASE)
+
+
+def _no_names(plane: ControlPlane) -> Names:
+    return frozenset()
+
+
+def _is_first_deletion(seen: ApiEvent) -> bool:
+    was_live = seen.before is not None and not is_deleting(seen.before)
+    return was_live and (seen.verb == "deleted" or is_deleting(seen.obj))
+
+
+@transition("served", source=CONTROLLER_FAQ_SOURCE, sees=(LeftAlone,))
+def operator_requests_eventually_succeed(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
+) -> Iterator[str]:
+    """The API server does not reject a request of the operator for ever."""
+    for seen in observed:
+        yield from seen.rejected
+
+
+# -- Edits and deleted children -------------------------------------------------------------------
+
+
+@ghost("served", start=_no_names, sees=(ApiEvent,))
+def deleted_by_users(
+    names: Names, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Names:
+    """The objects that users have deleted, and that have not been created again."""
+    if seen.by == USER and _is_first_deletion(seen):
+        return names | {object_name(seen.obj)}
+    return names - {object_name(seen.obj)} if names and seen.verb == "created" else names
+
+
+def _fresh_objects(observed: tuple[LeftAlone, ...]) -> Entries:
+    expected: Any = next((json_value(each.fresh) for each in observed if each.fresh), [])
+    return list(expected)
+
+
+@transition(
+    "served",
+    source=CONTROLLER_FAQ_SOURCE,
+    sees=(LeftAlone,),
+    ghosts=(made_by_the_operator, deleted_by_users, state_of_the_mocks),
+)
+def operator_keeps_children_up_to_date(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[LeftAlone, ...],
+    made: CreatedByUid,
+    deleted: Names,
+    mocks: str,
+) -> Iterator[str]:
+    """After an edit, the operator's objects match what it creates for the edited resource."""
+    if expected := _fresh_objects(observed):
+        found = final_state(after, made, {name for name, _ in expected}) + mock_entries(
+            after, mocks
+        )
+        other_run = "a run that starts with the edited resource"
+        kept = (
+            [each for each in entries if each[0] not in deleted] for entries in (expected, found)
+        )
+        yield from describe_final_differences(next(kept), next(kept), other_run)
+
+
+@transition("served", source=CONTROLLER_FAQ_SOURCE, sees=(LeftAlone,), ghosts=(deleted_by_users,))
+def operator_recreates_deleted_children(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[LeftAlone, ...],
+    deleted: Names,
+) -> Iterator[str]:
+    """An operator recreates an object that a user has deleted, if its resource still needs it."""
+    if expected := _fresh_objects(observed):
+        existing = {object_name(kv.value) for kv in after.store.keys.values()}
+        for name, _ in expected:
+            if name in deleted - existing and kind_in(name) not in RUN_ONCE_KINDS:
+                yield (
+                    f"{name} was deleted, but the operator does not recreate it; watch that kind "
+                    "(Owns), and check each object in every reconcile"
+                )
+
+
+# -- Finalizers -----------------------------------------------------------------------------------
+
+
+@ghost("served", start=_no_names, sees=(ApiEvent,))
+def finalizers_of_the_operator(
+    names: Names, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Names:
+    """The finalizers that the operator has added to any object, except those of Kubernetes."""
+    if seen.by != OPERATOR or not seen.obj.metadata.finalizers:
+        return names
+    added = {*seen.obj.metadata.finalizers} - {
+        *(seen.before.metadata.finalizers if seen.before else ())
+    }
+    return names | {each for each in added if not _KUBERNETES_FINALIZER.match(each)}
+
+
+_KUBERNETES_FINALIZER = re.compile(r"(\w+\.)?kubernetes\.io/|foregroundDeletion$|orphan$")
+
+
+def _may_be_protected(obj: Any, resources: list[CustomResource]) -> bool:
+    """Return whether a finalizer may be meant to keep an object, for example while it is in use."""
+    if not isinstance(obj, CustomResource):
+        return bool(resources)
+    spec = obj.spec if isinstance(obj.spec, Mapping) else {}
+    name, owners = json_text(obj.metadata.name), {o.uid for o in obj.metadata.owner_references}
+    return (
+        is_paused(obj)
+        or any(value is True and _PROTECTION_FIELD.search(key) for key, value in spec.items())
+        or any(r.metadata.uid in owners or name in json_text(thaw(r.spec)) for r in resources)
+    )
+
+
+@transition(
+    "served", source=CONTROLLER_FAQ_SOURCE, sees=(LeftAlone,), ghosts=(finalizers_of_the_operator,)
+)
+def operator_eventually_removes_its_finalizer(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[LeftAlone, ...],
+    added: Names,
+) -> Iterator[str]:
+    """An operator eventually removes its finalizer from a deleted object."""
+    objects = [kv.value for kv in after.store.keys.values()]
+    live = [each for each in objects if isinstance(each, CustomResource) and not is_deleting(each)]
+    for obj in filter(is_deleting, objects):
+        for name in obj.metadata.finalizers:
+            if name in added and not _may_be_protected(obj, live):
+                yield (
+                    f"{object_name(obj)} is stuck terminating: the operator does not remove its "
+                    f"finalizer {name}"
+                )
+
+
+# -- Claims ---------------------------------------------------------------------------------------
+
+
+def _user_of_claim(plane: ControlPlane, key: str) -> str:
+    """Return the name of a workload or pod that needs the claim and is not on its way out."""
+    for workload in plane.stored_objects("StatefulSet"):
+        meta, spec = workload.metadata, workload.spec
+        stems = [each["metadata"]["name"] for each in spec.volume_claim_templates]
+        ordinals = range(spec.start, spec.start + spec.replicas)
+        keys = (f"{meta.namespace}/{stem}-{meta.name}-{n}" for stem in stems for n in ordinals)
+        if not is_deleting(workload) and key in keys:
+            return object_name(workload)
+    for workload in plane.stored_objects("Deployment"):
+        meta, spec = workload.metadata, workload.spec
+        volumes = spec.template.spec.rest.get("volumes") or ()
+        claims = (each.get("persistentVolumeClaim") or {} for each in volumes)
+        keys = (f"{meta.namespace}/{each.get('claimName')}" for each in claims)
+        if spec.replicas and not is_deleting(workload) and key in keys:
+            return object_name(workload)
+    for pod in plane.stored_objects("Pod"):
+        is_active = not is_deleting(pod) and pod.status.phase not in ("Succeeded", "Failed")
+        is_replica = any(
+            o.kind in ("StatefulSet", "ReplicaSet") for o in pod.metadata.owner_references
+        )
+        if is_active and not is_replica and key in claims_of(pod):
+            return object_name(pod)
+    return ""
+
+
+@ghost("served", start=lambda plane: FrozenMap(), sees=(ApiEvent,))
+def claims_deleted_in_use(
+    users: FrozenMap[str, str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> FrozenMap[str, str]:
+    """The claims that the operator has deleted, each with what has needed it ever since."""
+    if seen.kind == "PersistentVolumeClaim" and seen.by == OPERATOR and _is_first_deletion(seen):
+        users = users.set(seen.key, "")
+    if not users:
+        return users
+    return FrozenMap({key: user for key in users if (user := _user_of_claim(after, key))})
+
+
+@transition(
+    "served",
+    source="general rule: an operator does not lose data",
+    sees=(LeftAlone,),
+    ghosts=(claims_deleted_in_use,),
+)
+def operator_never_deletes_claim_in_use(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[LeftAlone, ...],
+    users: FrozenMap[str, str],
+) -> Iterator[str]:
+    """An operator does not delete a PersistentVolumeClaim that a workload goes on using."""
+    for key, user in users.items():
+        yield (
+            f"the operator deleted PersistentVolumeClaim {key}, which {user} still needs; its "
+            "data is lost once the pod stops"
+        )

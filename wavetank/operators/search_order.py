@@ -1,0 +1,133 @@
+"""The order in which an operator hunt tries scenarios and faults.
+
+Each scenario ends right after the operation that it tests, because a later operation can repair the
+damage: deleting a resource erases a failed creation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from itertools import count, islice
+
+from wavetank.operators.cluster import OperatorCluster
+from wavetank.operators.oracle import Oracle
+from wavetank.operators.plan import OperatorPlan
+from wavetank.operators.user_operations import GeneratedUser, Operations, Scenario, User
+from wavetank.serve.fault_schedule import (
+    HISTORY,
+    MAX_OCCURRENCES,
+    OPENING_FAULTS,
+    WRITES,
+    InjectedFault,
+    enumerate_single_faults,
+)
+from wavetank.support.round_robin import interleave
+
+Attempt = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
+"""A plan, and the faults to inject (None: random ones)."""
+
+MAX_SKIPPED = 20
+"""Number of useless random plans in a row after which no more are drawn."""
+
+
+def aimed_stale_reads(tank: OperatorCluster) -> Iterator[InjectedFault]:
+    """Yield the faults that show the operator, at the end of a run, a state that it once acted on.
+
+    As in Sieve, the most promising are those in which it deleted an object that exists again.
+    """
+    counts = tank.fate.counts
+    cached = {where: n for (_, where), n in counts.items() if where.endswith("resourceVersion=0")}
+    names = ("elsewhere", "stale") if max(cached.values(), default=0) > 1 else ("elsewhere",)
+    moments = [where for sort, where in counts if sort == HISTORY and cached]
+    for where in sorted(moments, key=lambda each: not each.startswith("DELETE")):
+        for number in range(1, min(counts[HISTORY, where], MAX_OCCURRENCES) + 1):
+            yield from (InjectedFault(HISTORY, where, number, what) for what in names)
+
+
+class SearchOrder:
+    """The runs of one hunt. ``is_usable`` decides whether user operations can test anything.
+
+    - ``scenarios``: all scenarios, as far as they are known.
+    - ``single_faults``: the faults to try in each scenario that has run without faults.
+    """
+
+    def __init__(
+        self,
+        user: User,
+        oracle: Oracle,
+        without: Collection[str],
+        is_usable: Callable[[OperatorPlan], bool],
+    ) -> None:
+        self._user, self._oracle, self._without, self._is_usable = user, oracle, without, is_usable
+        self.scenarios = list(user.scenarios())
+        self.single_faults: dict[Operations, list[InjectedFault]] = {}
+
+    def attempts(self, seed: int) -> Iterator[Attempt]:
+        """Yield the first scenario, then its opening faults among the others, then all the rest."""
+        first = self.scenarios[0]
+        start = OperatorPlan(seed, first.operations)
+        yield start, ()
+        tank = self._oracle.fault_free(start).tank
+        creations = sum(
+            sort == WRITES and where.startswith("POST") and not where.endswith("/events")
+            for sort, where in tank.fate.counts
+        )
+        faults = self._with_faults(seed, first)
+        fault_free = (run for each in self.scenarios[1:] for run in self._fault_free(seed, each))
+        yield from interleave((islice(faults, creations * OPENING_FAULTS), fault_free, fault_free))
+        later = interleave(self._with_faults(seed, each) for each in self.scenarios[1:])
+        yield from interleave((later, faults, later, self._random(seed)))
+
+    def note_fault_free(self, plan: OperatorPlan) -> None:
+        """Learn a scenario's single faults from its run, and the children from the first."""
+        scenario = next((each for each in self.scenarios if each.operations == plan.errands), None)
+        if scenario is None or plan.errands in self.single_faults:
+            return
+        tank, tried = self._oracle.fault_free(plan).tank, None
+        if not self.single_faults and isinstance(self._user, GeneratedUser):
+            self._user.add_children(tank.children)
+            self.scenarios = list(self._user.scenarios())
+        if scenario.base:
+            tried = self._oracle.fault_free(OperatorPlan(plan.seed, scenario.base)).tank.fate.counts
+        others = enumerate_single_faults(tank.fate.counts, tried)
+        aimed = [*aimed_stale_reads(tank)] if scenario.base or len(plan.errands) > 1 else []
+        urgent = [each for each in aimed if each.where in tank.undone_deletions]
+        rest = (each for each in aimed if each not in urgent)
+        faults = () if tank.is_wrong else (*urgent, *interleave((others, others, others, rest)))
+        self.single_faults[plan.errands] = [f for f in faults if f.what not in self._without]
+
+    def _fault_free(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:
+        """Yield a scenario without faults, then with the stale read that is most likely to harm."""
+        plan = OperatorPlan(seed, scenario.operations)
+        if self._is_usable(plan):
+            yield plan, ()
+            yield from ((plan, (each,)) for each in self._urgent(plan))
+
+    def _urgent(self, plan: OperatorPlan) -> list[InjectedFault]:
+        faults = self.single_faults.get(plan.errands, [])[:2]
+        undone = self._oracle.fault_free(plan).tank.undone_deletions if faults else ()
+        return [each for each in faults if each.sort == HISTORY and each.where in undone]
+
+    def _with_faults(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:
+        """Yield a scenario with each single fault that its base does not have."""
+        plan = OperatorPlan(seed, scenario.operations)
+        tried = () if scenario == self.scenarios[0] else self._urgent(plan)
+        for each in self.single_faults.get(plan.errands, ()):
+            if each not in tried:
+                yield plan, (each,)
+
+    def _random(self, seed: int) -> Iterator[Attempt]:
+        """Yield random user operations without faults if they are new, and then with faults."""
+        seen = set(self.single_faults)
+        skipped = 0
+        for number in count(seed * 100_000):
+            plan = OperatorPlan(number, self._user.random_operations(number))
+            is_usable = self._is_usable(plan)
+            if is_usable and plan.errands not in seen:
+                seen.add(plan.errands)
+                yield plan, ()
+            if is_usable and not self._oracle.fault_free(plan).tank.is_wrong:
+                skipped = 0
+                yield plan, None
+            elif (skipped := skipped + 1) == MAX_SKIPPED:
+                return

@@ -1,0 +1,92 @@
+"""What the status of a custom resource says about it, by the usual conventions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.invariants.own.exemptions import is_paused
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.wire import thaw
+from wavetank.model.cluster.cluster import ControlPlane
+
+_GOOD_CONDITION = re.compile(r"\w*(?<!Not)Ready|Available|Reconciled|ReconcileSuccess|Synced")
+_BAD_CONDITION = re.compile("Degraded|Failed|Failure|Error|ReconcileError|Stalled")
+_PHASE_FIELDS = ("phase", "state", "status")
+_GOOD_PHASE = re.compile("ready|running|available|healthy|active", re.IGNORECASE)
+_BAD_PHASE = re.compile(
+    "pending|starting|initiali[sz]ing|creating|provisioning|bootstrapping|waiting|not.?ready"
+    "|degraded|failed|error",
+    re.IGNORECASE,
+)
+_LAST_PHASE = re.compile("completed?|succeeded|finished", re.IGNORECASE)
+_REFUSAL = re.compile(
+    "immutable|invalid|unsupported|not.?(supported|allowed)|cannot be (changed|modified|reduced)",
+    re.IGNORECASE,
+)
+_SIZE_FIELDS = ("replicas", "size", "instances", "members")
+
+
+def custom_resources_in(plane: ControlPlane) -> list[CustomResource]:
+    """Return the custom resources that exist."""
+    return [kv.value for kv in plane.store.keys.values() if isinstance(kv.value, CustomResource)]
+
+
+def _fields(part: Any) -> dict[str, Any]:
+    return dict(thaw(part)) if isinstance(part, Mapping) else {}
+
+
+def _conditions(resource: CustomResource) -> list[dict[str, Any]]:
+    listed = _fields(resource.status).get("conditions")
+    return [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
+
+
+def statements_of(resource: CustomResource) -> Iterator[tuple[str, bool | None]]:
+    """Yield each condition and phase, and whether it is good, bad or (None) neither."""
+    for each in _conditions(resource):
+        name, is_true = str(each.get("type")), str(each.get("status")) == "True"
+        reason = f" ({each['reason']})" if each.get("reason") else ""
+        is_bad = is_true and _BAD_CONDITION.fullmatch(name)
+        verdict = is_true if _GOOD_CONDITION.fullmatch(name) else False if is_bad else None
+        yield f"{name}={each.get('status')}{reason}", verdict
+    for key, value in _fields(resource.status).items():
+        if key in _PHASE_FIELDS and isinstance(value, str):
+            is_known = _GOOD_PHASE.fullmatch(value) or _BAD_PHASE.fullmatch(value)
+            yield f"{key}={value}", bool(_GOOD_PHASE.fullmatch(value)) if is_known else None
+        elif key in ("ready", "readyReplicas", "availableReplicas") and isinstance(value, int):
+            yield f"{key}={str(value).lower()}", bool(value)
+
+
+def complaints_of(resource: CustomResource) -> list[str]:
+    """Return the statements that a resource does not work, unless it is not meant to run."""
+    spec = _fields(resource.spec)
+    if is_at_rest(resource) or any(spec.get(each) == 0 for each in _SIZE_FIELDS):
+        return []
+    return [words for words, is_good in statements_of(resource) if is_good is False]
+
+
+def is_ready(resource: CustomResource) -> bool:
+    """Return whether the status says that the resource works, and nothing to the contrary."""
+    return {is_good for _, is_good in statements_of(resource)} - {None} == {True}
+
+
+def is_at_rest(resource: CustomResource) -> bool:
+    """Return whether a resource is paused, or is a task that has ended, as a Job does."""
+    status = _fields(resource.status)
+    return (
+        is_paused(resource)
+        or any(_LAST_PHASE.fullmatch(str(status.get(key))) for key in _PHASE_FIELDS)
+        or any(
+            each.get("type") in ("Complete", "Completed") and each.get("status") == "True"
+            for each in _conditions(resource)
+        )
+    )
+
+
+def refuses_its_spec(resource: CustomResource) -> bool:
+    """Return whether the status says that the operator declines what the spec asks for."""
+    status = _fields(resource.status)
+    texts = [status.get(key) for key in (*_PHASE_FIELDS, "reason", "message")]
+    texts += [each.get(key) for each in _conditions(resource) for key in ("reason", "message")]
+    return any(_REFUSAL.search(str(each)) for each in texts)
