@@ -250,7 +250,8 @@ class OperatorSimulation(OperatorCluster):
     def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
         """Send a user's request. After the last one, the operator may meet a stale API server."""
         conflicts = super().perform(operation, is_retry=is_retry)
-        if not conflicts and self.fate.counts[USERS, ""] == len(self.errands):
+        later = self.errands[self.fate.counts[USERS, ""] :]
+        if not conflicts and not any(each.path for each in later):
             for seconds in REWIND_AFTER_S:
                 self.agenda.after(seconds, self._rewind)
         return conflicts
