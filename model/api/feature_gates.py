@@ -1,8 +1,8 @@
 """The feature gates that guard fields of the API, with their default in each release.
 
 The defaults follow ``pkg/features/kube_features.go`` as of 1.37. Only gates that guard a field of
-the schema tables outside ``status`` are listed. Kubernetes silently drops the field of a disabled
-gate, so a manifest that sets it does not do what it says.
+the schema tables outside ``status``, or its values, are listed. Kubernetes silently drops the field
+of a disabled gate, so a manifest that sets it does not do what it says.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ class FeatureGate:
     - ``default_since``: the minor version of the first release that has it on by default; None if
       there is none yet.
     - ``fields``: the fields that it guards, as ``struct.field``.
-    - ``values``: a description of the values that it allows in a field that always exists. The
-      model does not implement these, so validation rejects them whatever the gate's setting.
+    - ``values``: a description of the values that it allows in a field that always exists. If the
+      gate is off by default, the model does not implement them and always rejects them.
     """
 
     default_since: int | None
@@ -38,11 +38,47 @@ def _gate(default_since: int | None, *fields: str) -> FeatureGate:
     return FeatureGate(default_since, tuple(names))
 
 
+def _dra(default_since: int | None, fields: str) -> FeatureGate:
+    return _gate(default_since, *(f"resource/v1/{each}" for each in fields.split()))
+
+
+_DRIVER = "storage/v1/CSIDriverSpec"
+RELAXED_SERVICE_NAMES, STRICT_ADDRESSES = "RelaxedServiceNameValidation", "StrictIPCIDRValidation"
+
 FEATURE_GATES: Mapping[str, FeatureGate] = {
     "ClusterTrustBundleProjection": _gate(37, "VolumeProjection.clusterTrustBundle"),
     "ContainerRestartRules": _gate(35, "Container.restartPolicyRules"),
     "ContainerStopSignals": _gate(None, "Lifecycle.stopSignal"),
+    "CoordinatedLeaderElection": _gate(
+        None, "coordination/v1/LeaseSpec.preferredHolder", "coordination/v1/LeaseSpec.strategy"
+    ),
     "CrossNamespaceVolumeDataSource": _gate(None, "TypedObjectReference.namespace"),
+    "CSIServiceAccountTokenSecrets": _gate(35, f"{_DRIVER}.serviceAccountTokenInSecrets"),
+    "DRAAdminAccess": _dra(34, "ExactDeviceRequest.adminAccess"),
+    "DRAConsumableCapacity": _dra(
+        36,
+        "Device.allowMultipleAllocations DeviceCapacity.requestPolicy DeviceSubRequest.capacity "
+        "DeviceConstraint.distinctAttribute ExactDeviceRequest.capacity",
+    ),
+    "DRADeviceBindingConditions": _dra(
+        36, "Device.bindingConditions Device.bindingFailureConditions Device.bindsToNode"
+    ),
+    "DRADeviceTaints": _dra(
+        36, "Device.taints DeviceSubRequest.tolerations ExactDeviceRequest.tolerations"
+    ),
+    "DRAExtendedResource": _dra(36, "DeviceClassSpec.extendedResourceName"),
+    "DRAListTypeAttributes": _dra(
+        None,
+        "DeviceAttribute.bools DeviceAttribute.ints DeviceAttribute.strings "
+        "DeviceAttribute.versions",
+    ),
+    "DRANodeAllocatableResources": _dra(None, "Device.nodeAllocatableResourceMappings"),
+    "DRAPartitionableDevices": _dra(
+        36,
+        "Device.allNodes Device.consumesCounters Device.nodeName Device.nodeSelector "
+        "ResourceSliceSpec.perDeviceNodeSelection ResourceSliceSpec.sharedCounters",
+    ),
+    "DRAPrioritizedList": _dra(34, "DeviceRequest.firstAvailable"),
     "DynamicResourceAllocation": _gate(34, "PodSpec.resourceClaims", "ResourceRequirements.claims"),
     "EnvFiles": _gate(35, "EnvVarSource.fileKeyRef"),
     "GenericWorkload": _gate(None, "PodSpec.schedulingGroup"),
@@ -64,13 +100,16 @@ FEATURE_GATES: Mapping[str, FeatureGate] = {
     "MaxUnavailableStatefulSet": _gate(
         37, "apps/v1/RollingUpdateStatefulSetStrategy.maxUnavailable"
     ),
+    "MutableCSINodeAllocatableCount": _gate(35, f"{_DRIVER}.nodeAllocatableUpdatePeriodSeconds"),
     "PodCertificateRequest": _gate(37, "VolumeProjection.podCertificate"),
     "PodLevelResources": _gate(34, "PodSpec.resources"),
     "PodLifecycleSleepAction": _gate(30, "LifecycleHandler.sleep"),
     "PodSchedulingReadiness": _gate(27, "PodSpec.schedulingGates"),
     "RecursiveReadOnlyMounts": _gate(31, "VolumeMount.recursiveReadOnly"),
+    RELAXED_SERVICE_NAMES: FeatureGate(36, values="Service names that start with a digit"),
     "SELinuxChangePolicy": _gate(33, "PodSecurityContext.seLinuxChangePolicy"),
     "ServiceTrafficDistribution": _gate(31, "ServiceSpec.trafficDistribution"),
+    STRICT_ADDRESSES: FeatureGate(36, values="only unambiguous IP addresses and CIDRs"),
     "SupplementalGroupsPolicy": _gate(33, "PodSecurityContext.supplementalGroupsPolicy"),
     "TaintTolerationComparisonOperators": FeatureGate(None, values="the operators Lt and Gt"),
     "UserNamespacesSupport": _gate(33, "PodSpec.hostUsers"),
@@ -79,6 +118,7 @@ FEATURE_GATES: Mapping[str, FeatureGate] = {
         "PersistentVolumeClaimSpec.volumeAttributesClassName",
         "PersistentVolumeSpec.volumeAttributesClassName",
     ),
+    "VolumeLimitScaling": _gate(37, f"{_DRIVER}.preventPodSchedulingIfMissing"),
 }
 
 ON_IN_MODEL = frozenset({"MaxUnavailableStatefulSet"})
@@ -115,7 +155,7 @@ def parse_gate_settings(text: str) -> dict[str, bool]:
         if value.lower() not in ("true", "false"):
             raise ValueError(f"expected {gate}=true or {gate}=false")
         settings[gate] = value.lower() == "true"
-        if settings[gate] and FEATURE_GATES[gate].values:
+        if settings[gate] and FEATURE_GATES[gate].values and gate in DISABLED_BY_DEFAULT:
             raise ValueError(f"{gate} cannot be turned on: the model does not implement it")
     return settings
 
@@ -141,6 +181,9 @@ def gated_fields(
         elif type.startswith("[]"):
             for number, item in enumerate(value):
                 yield from gated_fields(item or {}, type[2:], disabled, f"{at}[{number}]")
+        elif type.startswith("{}"):
+            for entry, item in value.items():
+                yield from gated_fields(item or {}, type[2:], disabled, join(at, entry))
         else:
             yield from gated_fields(value, type, disabled, at)
 
@@ -163,8 +206,8 @@ def _guarded(name: str, disabled: frozenset[str]) -> Mapping[str, tuple[str, str
     gates = {field: gate for gate in disabled for field in FEATURE_GATES[gate].fields}
     found = {}
     for key, field in struct(name).items():
-        gate, inner = gates.get(f"{name}.{key}", ""), field.type.removeprefix("[]")
-        is_parent = key != "status" and "/" in inner and inner[0] != "{"
+        gate, inner = gates.get(f"{name}.{key}", ""), field.type.lstrip("[]{}")
+        is_parent = key != "status" and "/" in inner
         if gate or (is_parent and _guarded(inner, disabled)):
             found[key] = (field.type, gate)
     return found

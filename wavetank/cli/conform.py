@@ -18,6 +18,7 @@ exit codes: 0 no difference, 1 a difference, 2 bad input, 3 undecided
 SUITES = {
     "raft": "conform_raft",
     "apiserver": "conform_apiserver",
+    "validation": "conform_validation",
     "controllers": "conform_controllers",
     "scheduler": "conform_scheduler",
     "cluster": "conform_cluster",

@@ -28,6 +28,7 @@ R = TypeVar("R", bound=Result)
 REGISTRY = {
     "raft": "raft.suite:RaftSuite",
     "apiserver": "kubernetes.suite:ApiServerSuite",
+    "validation": "validation.suite:ValidationSuite",
     "controllers": "controllers.suite:ControllersSuite",
     "scheduler": "scheduler.suite:SchedulerSuite",
     "cluster": "cluster.suite:ClusterSuite",

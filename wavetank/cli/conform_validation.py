@@ -1,0 +1,47 @@
+"""``wavetank conform validation``: compare which mutated objects are accepted."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+from typing import Any
+
+from wavetank.cli.conform_report import (
+    JSON_LINES,
+    add_suite_parser,
+    check_counts,
+    run_suite,
+    write_recording,
+)
+from wavetank.conform.suite import load_suite
+
+EPILOG = """\
+examples:
+  wavetank conform validation mutations.jsonl.gz
+  wavetank conform validation new.jsonl.gz --record k8s/bin/kube-apiserver --seed 7
+
+exit codes: 0 no difference, 1 a difference, 2 bad input
+"""
+
+
+def add_to(suites: Any) -> None:
+    """Add the suite to the command line."""
+    help = "Compare which mutated objects the model and a kube-apiserver accept"
+    parser = add_suite_parser(suites, "validation", help, EPILOG, run)
+    parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
+    add = parser.add_argument_group("recording").add_argument
+    add("--record", metavar="PROGRAM", help="Start this kube-apiserver and record it into FILE")
+    add("--etcd", metavar="PROGRAM", help="Use this etcd binary (default: the installed one)")
+    add("--rounds", type=int, default=2, metavar="N", help="Mutate each field N times (default: 2)")
+    add("--seed", type=int, default=0, metavar="N", help="Seed the mutations (default: 0)")
+
+
+def run(options: argparse.Namespace) -> int:
+    """Record first if requested, then compare the decisions."""
+    if options.record is not None:
+        from wavetank.conform.validation.recorder import record_mutations
+
+        check_counts(options, "rounds")
+        lines = record_mutations(options.record, options.etcd, options.seed, options.rounds)
+        write_recording(options.path, lines, lambda done: f"{len(done)} objects")
+    return run_suite(load_suite("validation"), [options.path], options)

@@ -1,0 +1,51 @@
+"""Records whether a real kube-apiserver accepts mutated objects, in dry runs that store nothing.
+
+The server runs with the gates that the model has on by default and its own release has off.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Generator
+from contextlib import closing
+from random import Random
+from typing import Any
+
+from wavetank.conform.kubernetes.record.client import collection_of
+from wavetank.conform.kubernetes.record.real_server import run_api_server
+from wavetank.conform.validation.mutations import NAMESPACE, mutated, mutations, valid_objects
+from wavetank.conform.validation.suite import PLUGINS, QUERY
+from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, FEATURE_GATES
+from wavetank.support.processes import run_program
+
+MESSAGE_CHARS = 120
+
+
+def record_mutations(
+    binary: str, etcd: str | None, seed: int, rounds: int
+) -> Generator[dict[str, Any], None, None]:
+    """Yield one line of a recording for each valid object."""
+    off = re.findall(r"(\w+)=true\|false \(\w+ - default=false", run_program(binary, "--help"))
+    gates = [gate for gate in off if gate in FEATURE_GATES.keys() - DISABLED_BY_DEFAULT]
+    flags = (f"--feature-gates={gate}=true" for gate in gates)
+    with (
+        run_api_server(binary, etcd, *flags, plugins=PLUGINS) as server,
+        closing(server.connect()) as connection,
+    ):
+        headers = server.headers | {"Content-Type": "application/json"}
+        for name, obj in valid_objects().items():
+            target, answers = f"{collection_of(obj, NAMESPACE)}?{QUERY}", []
+            for edits in mutations(obj, Random(f"{seed} {name}"), rounds):
+                connection.request("POST", target, json.dumps(mutated(obj, edits)), headers)
+                response = connection.getresponse()
+                answers.append([edits, response.status, _reason(json.load(response))])
+            yield {"id": name, "release": server.release, "object": obj, "mutations": answers}
+
+
+def _reason(body: Any) -> str:
+    """Return the first error of a response, without the long value that it may quote."""
+    causes = (body.get("details") or {}).get("causes") or [{"message": body.get("message", "")}]
+    text = ": ".join(filter(None, (causes[0].get("field"), causes[0].get("message"))))
+    is_error = body.get("kind") == "Status"
+    return re.sub(r'"[^"]{40,}"|\{.{40,}\}', "...", text)[:MESSAGE_CHARS] if is_error else ""
