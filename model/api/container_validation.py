@@ -14,7 +14,6 @@ from wavetank.model.api.causes import (
     FORBIDDEN,
     INVALID,
     NOT_FOUND,
-    NOT_SUPPORTED,
     REQUIRED,
     Cause,
 )
@@ -46,11 +45,8 @@ def container_is_good(
         yield from carried_is_good(container.rest, "core/v1/Container", path)
         yield from _mounts(container, volumes, f"{path}.volumeMounts")
     yield from _resources(container, f"{path}.resources")
-    if container.restart_policy and not first:
-        yield Cause(f"{path}.restartPolicy", FORBIDDEN, "may not be set for non-init containers")
-    elif container.restart_policy not in ("", "Always"):
-        what = f"expected Always, found {container.restart_policy!r}"
-        yield Cause(f"{path}.restartPolicy", NOT_SUPPORTED, what)
+    if policy := container.restart_policy:
+        yield from is_supported(policy, "core/v1/PodSpec", "restartPolicy", f"{path}.restartPolicy")
     if first and container.restart_policy != "Always":
         yield from _asked_nothing(container, path)
         return

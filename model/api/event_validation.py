@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import encode
 from wavetank.model.api.event import Event
-from wavetank.model.api.label_validation import key_is_good
+from wavetank.model.api.label_validation import key_is_good, named
+from wavetank.model.api.names import not_a_subdomain
 
 STRICT = "events.k8s.io/v1"
 """The API version to which :func:`strictly` also applies."""
@@ -48,6 +49,9 @@ def strictly(old: Event | None, new: Event) -> Iterator[Cause]:
             if key not in ("metadata", "series") and old_data.get(key) != data.get(key):
                 yield Cause(key, INVALID, "field is immutable")
         return
+    yield from named(new.metadata.name or None, not_a_subdomain, "metadata.name")
+    if "series" in data and data["series"].get("count", 0) < 2:
+        yield Cause("series.count", INVALID, "must be at least 2")
     if not data.get("eventTime"):
         yield Cause("eventTime", REQUIRED, "the field is missing")
     if new.type not in ("Normal", "Warning"):

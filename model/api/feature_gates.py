@@ -24,8 +24,8 @@ class FeatureGate:
     - ``default_since``: the minor version of the first release that has it on by default; None if
       there is none yet.
     - ``fields``: the fields that it guards, as ``struct.field``.
-    - ``values``: a description of the values that it allows in a field that always exists. If the
-      gate is off by default, the model does not implement them and always rejects them.
+    - ``values``: a description of the values that it allows in a field that always exists. For the
+      gates in ``NOT_IMPLEMENTED``, validation rejects them whatever the setting.
     """
 
     default_since: int | None
@@ -43,7 +43,6 @@ def _dra(default_since: int | None, fields: str) -> FeatureGate:
 
 
 _DRIVER = "storage/v1/CSIDriverSpec"
-RELAXED_SERVICE_NAMES, STRICT_ADDRESSES = "RelaxedServiceNameValidation", "StrictIPCIDRValidation"
 
 FEATURE_GATES: Mapping[str, FeatureGate] = {
     "ClusterTrustBundleProjection": _gate(37, "VolumeProjection.clusterTrustBundle"),
@@ -106,10 +105,11 @@ FEATURE_GATES: Mapping[str, FeatureGate] = {
     "PodLifecycleSleepAction": _gate(30, "LifecycleHandler.sleep"),
     "PodSchedulingReadiness": _gate(27, "PodSpec.schedulingGates"),
     "RecursiveReadOnlyMounts": _gate(31, "VolumeMount.recursiveReadOnly"),
-    RELAXED_SERVICE_NAMES: FeatureGate(36, values="Service names that start with a digit"),
+    "RelaxedServiceNameValidation": FeatureGate(36, values="Service names that start with a digit"),
     "SELinuxChangePolicy": _gate(33, "PodSecurityContext.seLinuxChangePolicy"),
+    "SELinuxMount": FeatureGate(37, values="seLinuxChangePolicy: MountOption"),
     "ServiceTrafficDistribution": _gate(31, "ServiceSpec.trafficDistribution"),
-    STRICT_ADDRESSES: FeatureGate(36, values="only unambiguous IP addresses and CIDRs"),
+    "StrictIPCIDRValidation": FeatureGate(36, values="only unambiguous IP addresses and CIDRs"),
     "SupplementalGroupsPolicy": _gate(33, "PodSecurityContext.supplementalGroupsPolicy"),
     "TaintTolerationComparisonOperators": FeatureGate(None, values="the operators Lt and Gt"),
     "UserNamespacesSupport": _gate(33, "PodSpec.hostUsers"),
@@ -120,6 +120,8 @@ FEATURE_GATES: Mapping[str, FeatureGate] = {
     ),
     "VolumeLimitScaling": _gate(37, f"{_DRIVER}.preventPodSchedulingIfMissing"),
 }
+
+NOT_IMPLEMENTED = ("HPAScaleToZero", "TaintTolerationComparisonOperators")
 
 ON_IN_MODEL = frozenset({"MaxUnavailableStatefulSet"})
 """Gates that the model has on unless they are turned off, whatever the release's default."""
@@ -155,7 +157,7 @@ def parse_gate_settings(text: str) -> dict[str, bool]:
         if value.lower() not in ("true", "false"):
             raise ValueError(f"expected {gate}=true or {gate}=false")
         settings[gate] = value.lower() == "true"
-        if settings[gate] and FEATURE_GATES[gate].values and gate in DISABLED_BY_DEFAULT:
+        if settings[gate] and gate in NOT_IMPLEMENTED:
             raise ValueError(f"{gate} cannot be turned on: the model does not implement it")
     return settings
 

@@ -8,9 +8,10 @@ already has is not added again, so a pod from a cluster dump can serve as a temp
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
+from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, Requirement
 from wavetank.model.evolve import evolve
@@ -30,6 +31,32 @@ def narrowed(
     if not more:
         return selector
     return evolve(selector, match_expressions=(*selector.match_expressions, *more))
+
+
+def label_key_conflicts(pod: Pod) -> Iterator[Cause]:
+    """Validate that no key of ``matchLabelKeys`` would be in a selector twice after the merge."""
+    labels, affinity = pod.metadata.labels, pod.spec.affinity or Affinity()
+    found = [
+        (f"spec.topologySpreadConstraints[{number}]", each.label_selector, each.match_label_keys)
+        for number, each in enumerate(pod.spec.topology_spread_constraints)
+    ]
+    both = {"podAffinity": affinity.pod_affinity, "podAntiAffinity": affinity.pod_anti_affinity}
+    for name, terms in both.items():
+        if terms is not None:
+            found += (
+                (
+                    f"spec.affinity.{name}",
+                    term.label_selector,
+                    term.rest.get("matchLabelKeys") or (),
+                )
+                for term in (*terms.required, *(each.pod_affinity_term for each in terms.preferred))
+            )
+    for path, selector, keys in found:
+        merged = narrowed(selector, keys, "In", labels) or LabelSelector()
+        used = [*merged.match_labels, *(each.key for each in merged.match_expressions)]
+        for key in keys:
+            if used.count(key) > 1:
+                yield Cause(path, INVALID, f"{key!r} is in both matchLabelKeys and labelSelector")
 
 
 def with_label_keys(pod: Pod) -> Pod:

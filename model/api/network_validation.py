@@ -15,7 +15,6 @@ from wavetank.model.api.container_validation import port_is_good
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.label_validation import among, is_supported, named, needed
 from wavetank.model.api.names import (
-    not_a_1035_label,
     not_a_label,
     not_a_port_name,
     not_a_subdomain,
@@ -93,7 +92,7 @@ def _backend(backend: Rest, path: str) -> Causes:
     name, number, port_name = text_of(service, "name"), port.get("number"), text_of(port, "name")
     if not name:
         yield Cause(f"{path}.service.name", REQUIRED, "the field is missing")
-    elif (why := not_a_1035_label(name)) is not None:
+    elif (why := not_a_label(name)) is not None:
         yield Cause(f"{path}.service.name", INVALID, f"{name!r}: {why}")
     if port_name and number:
         yield Cause(path, INVALID, "cannot set both port name & port number")

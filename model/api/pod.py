@@ -97,7 +97,8 @@ class Container:
     - ``ports``: the ports that it listens on.
     - ``readiness_probe``: decides whether it may receive requests; if None, it may once it runs.
     - ``liveness_probe``: decides whether it must be restarted.
-    - ``restart_policy``: "Always" makes an init container a sidecar; "" uses the pod's policy.
+    - ``restart_policy``: "Always" makes an init container a sidecar. Otherwise the pod's policy
+      applies: overriding it for one container is not modelled.
     """
 
     IMPLIED: ClassVar[Any] = staticmethod(_implied_by_image)

@@ -43,11 +43,11 @@ def quota(obj: ResourceQuota) -> Causes:
             yield Cause(f"spec.hard[{name}]", INVALID, "must be an integer")
 
     for scope in obj.spec.rest.get("scopes") or ():
-        if scope not in _SCOPES:
-            yield Cause("spec.scopes", INVALID, f"expected one of {', '.join(_SCOPES)}: {scope!r}")
+        if scope not in SCOPES:
+            yield Cause("spec.scopes", INVALID, f"expected one of {', '.join(SCOPES)}: {scope!r}")
 
 
-_SCOPES = (
+SCOPES = (
     *("BestEffort", "NotBestEffort", "Terminating", "NotTerminating"),
     *("CrossNamespacePodAffinity", "PriorityClass", "VolumeAttributesClass"),
 )

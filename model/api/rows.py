@@ -248,6 +248,7 @@ ROWS = (
         subresources="",
         served="events.k8s.io/v1",
         validate=event,
+        validate_name=validation.path_segment_name,
         made_by_update=True,
         uncollected=True,
     ),

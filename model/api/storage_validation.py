@@ -112,7 +112,10 @@ def claim(obj: PersistentVolumeClaim) -> Causes:
     elif requested <= 0:
         yield Cause("spec.resources[storage]", INVALID, "must be greater than zero")
     yield from _class_name(obj.spec.storage_class_name)
-    yield from carried_is_good(obj.spec.rest, "core/v1/PersistentVolumeClaimSpec", "spec")
+    carried = obj.spec.rest
+    if within(carried, "dataSource").get("kind") not in ("PersistentVolumeClaim", "VolumeSnapshot"):
+        carried = carried.discard("dataSource")  # Kubernetes ignores other sources
+    yield from carried_is_good(carried, "core/v1/PersistentVolumeClaimSpec", "spec")
 
 
 def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Causes:

@@ -8,6 +8,7 @@ fields must have a known value.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeAlias
 
@@ -312,7 +313,7 @@ def _projected(value: Rest, path: str) -> Causes:
 
 _MODE = _between(0, 0o777, "defaultMode")
 _KEY = _named("key", not_a_config_key)
-_NAME = _named("name", not_a_subdomain, needed=True)
+_NAME = _named("name", lambda name: not_a_subdomain(re.sub("-$", "a", name)), needed=True)
 
 
 def _groups(value: Rest, path: str) -> Causes:

@@ -27,6 +27,7 @@ from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.ephemeral_containers import ephemeral_containers_are_good
 from wavetank.model.api.json_text import json_value
+from wavetank.model.api.label_keys import label_key_conflicts
 from wavetank.model.api.label_validation import (
     is_supported,
     key_is_good,
@@ -38,7 +39,6 @@ from wavetank.model.api.label_validation import (
 )
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference
 from wavetank.model.api.names import (
-    not_a_1035_label,
     not_a_config_key,
     not_a_label,
     not_a_label_value,
@@ -50,10 +50,13 @@ from wavetank.model.api.names import (
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.pod_validation import EPHEMERAL, pod_spec_is_good
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.struct_rules import carried_is_good
 from wavetank.model.api.wire import ABSENT, camel
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import recent
 
 Causes = Iterator[Cause]
@@ -76,7 +79,7 @@ def metadata_is_good(obj: KubeObject, not_a_name: NameRule) -> Causes:
     if metadata.labels:
         yield from _label_causes(metadata.labels)
     if metadata.annotations:
-        yield from _annotations(metadata.annotations)
+        yield from annotations_are_good(metadata.annotations)
     if metadata.owner_references:
         yield from _owners(metadata.owner_references)
     if not metadata.finalizers:
@@ -96,7 +99,8 @@ def _label_causes(labels: Mapping[str, str]) -> tuple[Cause, ...]:
     return tuple(labels_are_good(labels, "metadata.labels"))
 
 
-def _annotations(annotations: Mapping[str, str]) -> Causes:
+def annotations_are_good(annotations: Mapping[str, str]) -> Causes:
+    """Validate the keys and the total size of annotations."""
     for key in annotations:
         if (why := not_a_qualified_name(key.lower())) is not None:
             yield Cause("metadata.annotations", INVALID, f"the annotation {key!r}: {why}")
@@ -108,6 +112,7 @@ def _annotations(annotations: Mapping[str, str]) -> Causes:
 _TAKE_ANY_FINALIZER = (
     *("Event", "Lease", "PodDisruptionBudget", "RuntimeClass"),
     *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+    *("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"),
 )
 
 STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")
@@ -156,7 +161,7 @@ def _name(metadata: ObjectMeta, not_a_name: NameRule) -> Causes:
 
 subdomain_name: NameRule = not_a_subdomain
 label_name: NameRule = not_a_label
-service_name: NameRule = not_a_1035_label
+service_name: NameRule = not_a_label
 
 
 def path_segment_name(text: str) -> str | None:
@@ -194,7 +199,16 @@ def pod(obj: Pod) -> Causes:
 
 
 def new_pod(obj: Pod) -> Causes:
-    """Validate a Pod on create: no ephemeral containers, and no nodeName while it has gates."""
+    """Validate a Pod on create. Its template may have passed, since these rules are not for it."""
+    spec = obj.spec
+    if spec.affinity is not None or spec.topology_spread_constraints:
+        yield from label_key_conflicts(obj)
+    if spec.resources is not None:
+        requested = requests_of(evolve(spec, resources=None, overhead=FrozenMap()))
+        for name, limit in spec.resources.limits.items():
+            if name not in spec.resources.requests and requested.get(name, 0) > limit:
+                what = f"the containers request more {name} than the pod's limit"
+                yield Cause("spec.resources.requests", INVALID, what)
     if obj.spec.rest.get(EPHEMERAL):
         yield Cause(f"spec.{EPHEMERAL}", FORBIDDEN, "cannot be set on create")
     if obj.spec.node_name and obj.spec.rest.get("schedulingGates"):

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from typing import TypeAlias
 
 from wavetank.model.api.amount_validation import count_or_percent, is_none
-from wavetank.model.api.carried import text_of, within
-from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_FOUND, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
 from wavetank.model.api.label_validation import named, needed, not_negative, selector_is_good
@@ -22,6 +22,7 @@ from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, Statef
 from wavetank.model.api.storage_validation import claim_template
 from wavetank.model.api.wire import ABSENT
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicationController
+from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]
 Workload: TypeAlias = Deployment | ReplicaSet | StatefulSet | DaemonSet
@@ -67,6 +68,9 @@ def _workload(obj: Workload) -> Causes:
 def _runs_for_ever(obj: Workload | ReplicationController) -> Causes:
     template = obj.spec.template
     claims = isinstance(obj, StatefulSet)  # its pods get one more volume per claim template
+    if claims and template.spec.rest:  # the controller overwrites these two
+        rest = template.spec.rest.discard("hostname").discard("subdomain")
+        template = evolve(template, spec=evolve(template.spec, rest=rest))
     yield from template_is_good(template, "spec.template", whole=not claims)
     policy = template.spec.restart_policy
     if policy != "Always":
@@ -167,6 +171,18 @@ def new_stateful_set(obj: StatefulSet) -> Causes:
     yield from named(obj.spec.service_name or None, not_a_label, "spec.serviceName")
     for number, each in enumerate(obj.spec.volume_claim_templates):
         yield from claim_template(each, f"spec.volumeClaimTemplates[{number}]")
+    pod = obj.spec.template.spec
+    volumes = [each.get("name") for _, each in items_of(pod.rest, "volumes")]
+    volumes += [within(each, "metadata").get("name") for each in obj.spec.volume_claim_templates]
+    for key, containers in (
+        ("containers", pod.containers),
+        ("initContainers", pod.init_containers),
+    ):
+        for number, container in enumerate(containers):
+            for place, mount in items_of(container.rest, "volumeMounts"):
+                if (name := text_of(mount, "name")) not in volumes:
+                    at = f"spec.template.spec.{key}[{number}].volumeMounts[{place}].name"
+                    yield Cause(at, NOT_FOUND, f"there is no volume or claim template {name!r}")
 
 
 def controller_revision(obj: ControllerRevision) -> Causes:

@@ -89,12 +89,12 @@ def with_stored_finalizers(stored: Any, obj: Any) -> Any:
 
 def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
     """Validate the update to ``changed``; return the transaction that writes it, or a response."""
-    stored = found.value
+    stored, gates = found.value, terms.admission.disabled_gates
     causes = (
         *metadata_refused(stored, changed),
         *causes_of_change(stored, changed),
         *custom_causes(changed, stored, terms),
-        *(asked_of_clients(stored, changed, terms.api_version) if terms.api_version else ()),
+        *(asked_of_clients(stored, changed, terms.api_version, gates) if terms.api_version else ()),
     )
     if causes:
         looks = (stored.kind not in _LOOKED_AT_ONCE) + (stored.kind not in _NOT_AS_NEW)

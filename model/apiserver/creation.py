@@ -110,7 +110,8 @@ def _with_addresses(
 
 def _found_good(about: About, obj: Any, now: Moment, terms: Terms, denied: Response | None) -> Part:
     """Validate and admit the object; return it ready to store, or the rejection."""
-    causes = (*causes_of_sent(obj, terms.api_version), *custom_causes(obj, None, terms))
+    gates = terms.admission.disabled_gates
+    causes = (*causes_of_sent(obj, terms.api_version, gates), *custom_causes(obj, None, terms))
     metadata = obj.metadata
     if causes:
         return invalid(

@@ -105,10 +105,20 @@ def read_object(
         obj = decode_object(to_kept(data, row.api_version), row=row)
     except Undecodable as error:
         raise Unreadable(f"{unfit}: {error}") from None
+    return as_kept(with_distinct_owners(obj)), (*(warnings if unknown == "Warn" else ()), *dropped)
+
+
+def with_distinct_owners(obj: Any) -> Any:
+    """Return the object without repeated owner references."""
     owners = tuple(dict.fromkeys(obj.metadata.owner_references))
-    if owners != obj.metadata.owner_references:
-        obj = evolve(obj, metadata=evolve(obj.metadata, owner_references=owners))
-    return as_kept(obj), (*(warnings if unknown == "Warn" else ()), *dropped)
+    if owners == obj.metadata.owner_references:
+        return obj
+    return evolve(obj, metadata=evolve(obj.metadata, owner_references=owners))
+
+
+def as_decoded(data: Any, name: str) -> Any:
+    """Return the data as Go's decoder leaves it: a null is a zero value, and those are omitted."""
+    return _walk(data, name, _said)
 
 
 def without_gated_fields(obj: Any, disabled: frozenset[str]) -> Any:
@@ -124,7 +134,7 @@ def as_struct(data: Any, name: str, unfit: str, path: str = "") -> tuple[Any, tu
 
     Raises :class:`Unreadable` with a message that starts with ``unfit``.
     """
-    data, unknown_paths = _walk(data, name, _said), []
+    data, unknown_paths = as_decoded(data, name), []
     for cause in check(data, name, path, strict=False):
         if cause.reason != UNKNOWN:
             raise Unreadable(f"{unfit}: {cause.field}: {cause.message}")
@@ -147,7 +157,9 @@ def _walk(data: Any, type: str, fields: Fields) -> Any:
     if data is None:
         return {} if "/" in type else _FOR_NULL.get(type)
     if not isinstance(data, dict):
-        return canonical(data) if type == "quantity" else data
+        if type == "quantity":
+            return canonical(data.strip() if isinstance(data, str) else data)
+        return data
     if type.startswith("{}"):
         return {key: _walk(item, inner, fields) for key, item in data.items()}
     if "/" not in type:

@@ -10,24 +10,47 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
+from wavetank.model.api.client_rules.walk import field_causes
 from wavetank.model.api.codec import encode
 from wavetank.model.api.event_validation import STRICT, strictly
+from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
+from wavetank.model.api.job_selector import new_selector_is_good, with_own_selector
 from wavetank.model.api.kinds import causes_of_new
 from wavetank.model.api.label_validation import among
 from wavetank.model.api.pod_validation import sleeps_fit
 from wavetank.model.api.time_zones import ZONES
 from wavetank.model.api.workload_validation import new_stateful_set
+from wavetank.model.apiserver.release import CURRENT
+from wavetank.model.evolve import evolve
 
 
-def causes_of_sent(obj: Any, api_version: str) -> Iterator[Cause]:
+def causes_of_sent(
+    obj: Any, api_version: str, disabled: frozenset[str] = DISABLED_BY_DEFAULT
+) -> Iterator[Cause]:
     """Yield all validation errors of a new object; ``api_version`` is "" for simulated clients."""
     yield from causes_of_new(obj)
     if api_version:
-        yield from asked_of_clients(None, obj, api_version)
+        yield from asked_of_clients(None, obj, api_version, disabled)
 
 
-def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
-    """Yield the extra validation errors for external clients. ``old`` is None on create."""
+def causes_of_manifest(obj: Any, api_version: str, disabled: frozenset[str]) -> Iterator[Cause]:
+    """Yield the errors of :func:`causes_of_sent`, and those that appear once it has a UID."""
+    yield from causes_of_sent(obj, api_version, disabled)
+    if obj.kind == "Job":
+        job = evolve(obj, metadata=evolve(obj.metadata, uid="the UID of the new Job"))
+        yield from new_selector_is_good(with_own_selector(job, CURRENT.job_labels))
+
+
+def asked_of_clients(
+    old: Any, new: Any, api_version: str, disabled: frozenset[str] = DISABLED_BY_DEFAULT
+) -> Iterator[Cause]:
+    """Yield the extra validation errors for external clients. ``old`` is None on create.
+
+    ``disabled`` has the feature gates that are off. An update may keep a value that is invalid.
+    """
+    if causes := tuple(field_causes(new, disabled)):
+        tolerated = () if old is None else tuple(field_causes(old, disabled))
+        yield from (each for each in causes if each not in tolerated)
     if api_version == STRICT:
         yield from strictly(old, new)
     if new.kind == "HorizontalPodAutoscaler":
@@ -37,6 +60,11 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
         if is_new and not has_group and target.kind != "ReplicationController":
             message = "must include the API group, as in apps/v1"
             yield Cause("spec.scaleTargetRef.apiVersion", INVALID, message)
+    if new.kind == "Ingress" and old is None:
+        name = new.metadata.annotations.get("kubernetes.io/ingress.class")
+        if name is not None and new.spec.rest.get("ingressClassName", name) != name:
+            message = "must match the annotation kubernetes.io/ingress.class if both are set"
+            yield Cause("spec.ingressClassName", INVALID, message)
     if new.kind == "StatefulSet" and old is None:
         yield from new_stateful_set(new)
     if hasattr(new, "spec") and (old is None or old.spec != new.spec):

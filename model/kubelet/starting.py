@@ -33,6 +33,12 @@ from wavetank.model.kubelet.references import (
     in_volumes,
     read,
 )
+from wavetank.model.kubelet.refusals import (
+    CONFIG_ERROR,
+    INVALID_IMAGE,
+    is_image_name,
+    runs_as_forbidden_root,
+)
 from wavetank.model.kubelet.reporting import report
 from wavetank.model.kubelet.status import while_it_is_made
 from wavetank.model.machines.behaviour import Behaviour
@@ -127,6 +133,9 @@ def prepare(machine: Machine, pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, P
     given, held_up = {}, {}
     for run in not_running:
         container = container_named(pod, run.name)
+        if not is_image_name(container.image):
+            held_up[run.name] = f'{INVALID_IMAGE}: couldn\'t parse image name "{container.image}"'
+            continue
         if container.image in machine.missing_images:
             reason = PULL_FAILED[bool(run.held_up_by)]
             held_up[run.name] = f"{reason}: {container.image}: not found"
@@ -135,6 +144,8 @@ def prepare(machine: Machine, pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, P
         given[run.name] = found.versions
         if found.missing:
             held_up[run.name] = f"CreateContainerConfigError: {found.missing}"
+        elif runs_as_forbidden_root(pod.spec, container):
+            held_up[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
     return Prepared(mounted, FrozenMap(given), FrozenMap(held_up))
 
 

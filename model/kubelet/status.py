@@ -34,7 +34,9 @@ OVERDUE = "Pod was active on the node longer than the specified deadline"
 def phase_of(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
     """Return Pending, Running, Succeeded or Failed, given the known containers by name."""
     policy, new = spec.restart_policy, ContainerRun("")
-    inits = [containers.get(c.name, new) for c in spec.init_containers if not c.restart_policy]
+    inits = [
+        containers.get(c.name, new) for c in spec.init_containers if c.restart_policy != "Always"
+    ]
     mains = [containers.get(c.name, new) for c in spec.containers]
     if policy == "Never" and any(run.exit_code and run.state != "running" for run in inits):
         return "Failed"

@@ -51,6 +51,11 @@ def feature_gates(text: str) -> Iterator[None]:
         _current.reset(token)
 
 
+def gates_turned_off() -> frozenset[str]:
+    """Return the gates that are off for the manifests being read."""
+    return _current.get().disabled
+
+
 def disabled_fields(data: Any, struct: str) -> Iterator[Cause]:
     """Yield an error for each field of an object whose gate is off."""
     for path, gate in gated_fields(data, struct, _current.get().disabled):

@@ -21,7 +21,7 @@ from wavetank.manifests.approximations import (
 )
 from wavetank.manifests.documents import Document, split_documents, string_of
 from wavetank.manifests.files import read_texts, render_hint
-from wavetank.manifests.gated_fields import assumed_fields, disabled_fields
+from wavetank.manifests.gated_fields import assumed_fields, disabled_fields, gates_turned_off
 from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
     Located,
@@ -34,6 +34,7 @@ from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.manifests.unread import Unread
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause
 from wavetank.model.api.codec import Undecodable, unread
+from wavetank.model.api.conversion import to_kept
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.kinds import causes_of, defined_kinds, kind_named
@@ -48,7 +49,8 @@ from wavetank.model.api.structural.reading import read
 from wavetank.model.api.structural.rules import NO_VALUE
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import as_defined, custom_causes
-from wavetank.model.apiserver.strictness import causes_of_sent
+from wavetank.model.apiserver.reading import as_decoded, with_distinct_owners
+from wavetank.model.apiserver.strictness import causes_of_manifest
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.values import frozen
 from wavetank.support.bundled_files import resolve_bundled
@@ -369,15 +371,15 @@ def _read_object(
         message = f"expected a valid JSON number, found {number.text}"
         raise _located_error(Cause(path, INVALID, message), item, place)
     data = item.plain()
-    if row is KINDS.get(row.kind):
-        _drop_empty_choices(data.get("spec"))
     struct = openapi.struct_of(string_of(item.value["apiVersion"]), row.kind)
     is_dumped = _has_field(item, ("metadata", "uid")) and _has_field(
         item, ("metadata", "resourceVersion")
     )
     is_event = is_dumped and row.kind == "Event"  # may follow the other Event group's rules
+    if struct is not None and not is_dumped:
+        data = as_decoded(data, struct)
     if struct is not None and not is_event:
-        for cause in openapi.check(data, struct):
+        for cause in openapi.check(data, struct, strict=is_dumped):
             if is_dumped and cause.reason == UNKNOWN and "did you mean" not in cause.message:
                 continue  # written by a different Kubernetes release
             if excused is None or not excused(cause):
@@ -387,16 +389,19 @@ def _read_object(
     if metadata is None or metadata.value is None:
         raise evolve(place, path="metadata").error("the field is missing")
     try:
-        obj = decode_object(data, defined)
+        is_converted = row.kind == "Event" and not is_dumped
+        obj = decode_object(to_kept(data, row.api_version) if is_converted else data, defined)
     except Undecodable as error:
         raise _located_error(Cause(error.path, error.reason, error.message), item, place) from None
     namespace = (obj.metadata.namespace or current_namespace()) if row.namespaced else ""
-    obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
+    obj = evolve(obj, metadata=evolve(obj.metadata, namespace=namespace))
+    obj = as_stored(with_distinct_owners(obj))
     if is_event:
         return obj, place
-    for cause in causes_of(obj) if obj.metadata.uid else causes_of_sent(obj, data["apiVersion"]):
+    sent = causes_of_manifest(obj, data["apiVersion"], gates_turned_off())
+    for cause in causes_of(obj) if obj.metadata.uid else sent:
         if excused is None or not excused(cause):
-            raise _located_error(cause, item, place)
+            raise _located_error(_explained(cause, data, struct), item, place)
     return _apply_crd_schema(obj, row, item, place), place
 
 
@@ -428,14 +433,12 @@ def _apply_crd_schema(obj: Any, row: Kind, item: Located, place: SourceLocation)
     return obj
 
 
-_DEFAULTED_CHOICES = ("podManagementPolicy", "concurrencyPolicy", "sessionAffinity", "type")
-"""Fields of a spec in which the API server cannot tell an empty string from an omitted value."""
-
-
-def _drop_empty_choices(spec: Any) -> None:
-    for name in _DEFAULTED_CHOICES if isinstance(spec, dict) else ():
-        if spec.get(name) == "":
-            del spec[name]
+def _explained(cause: Cause, data: Any, struct: str | None) -> Cause:
+    """Return the schema's error for the same field if it has one, which suggests a valid value."""
+    for each in openapi.check(data, struct) if struct else ():
+        if cause.field in (each.field, each.field.rpartition(".")[0]):
+            return each
+    return cause
 
 
 def _located_error(cause: Cause, item: Located, place: SourceLocation) -> BadInput:

@@ -6,6 +6,7 @@ from the pod spec, and compared with the versions that the containers on the nod
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always, eventually
@@ -58,15 +59,32 @@ def has_dependencies(
 ) -> bool:
     """Return whether these containers' images and sources exist, and the pod has its volumes.
 
-    Volumes that are mounted already outlast their sources.
+    Volumes that are mounted already outlast their sources. A container that the kubelet must refuse
+    never has what it needs.
     """
     namespace = pod.metadata.namespace
     is_mounted = any(run.started_at is not None for run in sandbox.containers)
     return (
         all(each.image not in plane.config.missing_images for each in containers)
+        and all(_PLAIN_IMAGE.fullmatch(each.image) for each in containers)
+        and not any(breaks_non_root_policy(pod, each) for each in containers)
         and (is_mounted or has_volume_sources(plane, namespace, pod.spec))
         and has_env_sources(plane, namespace, *containers)
     )
+
+
+_PLAIN_IMAGE = re.compile(
+    r"(?![a-f0-9]{64}$)(?=.{1,255}$)([a-z0-9]+([.-][a-z0-9]+)*:[0-9]+/)?[a-z0-9]+([./-][a-z0-9]+)*"
+    r"(:[a-zA-Z0-9][-.a-zA-Z0-9]{0,127})?(@sha256:[a-f0-9]{64})?"
+)
+"""Image references that are certainly well-formed."""
+
+
+def breaks_non_root_policy(pod: Pod, container: Container) -> bool:
+    """Return whether the container must not run as root, and has the user 0."""
+    own, inherited = (each.rest.get("securityContext") or {} for each in (container, pod.spec))
+    user, non_root = (own.get(key, inherited.get(key)) for key in ("runAsUser", "runAsNonRoot"))
+    return bool(non_root) and user == 0
 
 
 def _pods_with_mounts(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]:

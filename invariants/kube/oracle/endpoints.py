@@ -46,7 +46,7 @@ def backend_pods(service: Service, pods: Iterable[Pod]) -> list[Pod]:
 
 def resolved_ports(service: Service, pod: Pod) -> set[tuple[str, int, str, str | None]]:
     """Return (name, number, protocol, appProtocol) for each Service port that the pod serves."""
-    sidecars = [each for each in pod.spec.init_containers if each.restart_policy]
+    sidecars = [each for each in pod.spec.init_containers if each.restart_policy == "Always"]
     listed = [port for each in (*pod.spec.containers, *sidecars) for port in each.ports]
     numbers = {(port.name, port.protocol): port.container_port for port in reversed(listed)}
     ports = set()

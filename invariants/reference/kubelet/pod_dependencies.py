@@ -10,7 +10,11 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.kubelet.pod_dependencies import has_dependencies, is_running_normally
+from wavetank.invariants.kube.kubelet.pod_dependencies import (
+    breaks_non_root_policy,
+    has_dependencies,
+    is_running_normally,
+)
 from wavetank.invariants.kube.oracle.config_references import (
     ROOT_CA_CONFIG_MAP,
     env_references,
@@ -62,6 +66,8 @@ def container_starts_only_with_image_config_and_volumes(
         name = f"container {run.name} of pod {sandbox.key}"
         if container.image in after.config.missing_images:
             yield f"{name} was started, although its image {container.image} does not exist"
+        if breaks_non_root_policy(pod, container):
+            yield f"{name} was started as root, although it has runAsNonRoot"
         namespace = pod.metadata.namespace
         from_volumes, from_env = volume_references(pod.spec), env_references(container)
         for references, versions in ((from_volumes, sandbox.mounted), (from_env, run.given)):

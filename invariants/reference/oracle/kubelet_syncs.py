@@ -106,7 +106,10 @@ class CompletedSync:
             container = container_of(self.pod, run.name)
             if container is None or run.behaviour is None or run.state != "running":
                 continue
-            if container not in self.pod.spec.init_containers or container.restart_policy:
+            if (
+                container not in self.pod.spec.init_containers
+                or container.restart_policy == "Always"
+            ):
                 yield run, simulate_probes(container, run)
 
     def looks_again_by(self, when: int) -> bool:

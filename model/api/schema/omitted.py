@@ -15,10 +15,15 @@ from typing import Any
 from wavetank.model.api.schema.openapi import Field
 
 _POINTERS = """
+admissionregistration/v1/MatchResources matchPolicy
 admissionregistration/v1/MutatingWebhook failurePolicy matchPolicy timeoutSeconds reinvocationPolicy
+admissionregistration/v1/ParamRef parameterNotFoundAction
 admissionregistration/v1/RuleWithOperations scope
 admissionregistration/v1/ServiceReference path port
+admissionregistration/v1/ValidatingAdmissionPolicySpec failurePolicy
 admissionregistration/v1/ValidatingWebhook failurePolicy matchPolicy timeoutSeconds
+admissionregistration/v1/Validation reason
+admissionregistration/v1/WebhookClientConfig url
 apiextensions/v1/JSONSchemaProps x-kubernetes-list-type x-kubernetes-map-type
 apps/v1/DaemonSetSpec revisionHistoryLimit
 apps/v1/DaemonSetStatus collisionCount
@@ -30,20 +35,25 @@ apps/v1/RollingUpdateStatefulSetStrategy partition
 apps/v1/StatefulSetSpec replicas revisionHistoryLimit
 apps/v1/StatefulSetStatus collisionCount
 autoscaling/v1/HorizontalPodAutoscalerSpec minReplicas targetCPUUtilizationPercentage
-autoscaling/v2/MetricTarget averageUtilization
 autoscaling/v2/HPAScalingRules stabilizationWindowSeconds selectPolicy
 autoscaling/v2/HorizontalPodAutoscalerSpec minReplicas
 autoscaling/v2/HorizontalPodAutoscalerStatus observedGeneration
+autoscaling/v2/MetricTarget averageUtilization
 batch/v1/CronJobSpec startingDeadlineSeconds suspend successfulJobsHistoryLimit
 batch/v1/CronJobSpec failedJobsHistoryLimit timeZone
 batch/v1/JobSpec activeDeadlineSeconds backoffLimit backoffLimitPerIndex completionMode
 batch/v1/JobSpec completions managedBy
 batch/v1/JobSpec manualSelector maxFailedIndexes parallelism podReplacementPolicy suspend
 batch/v1/JobSpec ttlSecondsAfterFinished
-batch/v1/SuccessPolicyRule succeededCount succeededIndexes
 batch/v1/JobStatus ready terminating failedIndexes
+batch/v1/PodFailurePolicyOnExitCodesRequirement containerName
+batch/v1/SuccessPolicyRule succeededCount succeededIndexes
+certificates/v1/CertificateSigningRequestSpec expirationSeconds
 coordination/v1/LeaseSpec holderIdentity leaseDurationSeconds leaseTransitions preferredHolder
 coordination/v1/LeaseSpec strategy
+core/v1/AppArmorProfile localhostProfile
+core/v1/AzureDiskVolumeSource cachingMode fsType readOnly kind
+core/v1/CSIVolumeSource readOnly fsType
 core/v1/ClientIPConfig timeoutSeconds
 core/v1/ConfigMap immutable
 core/v1/ConfigMapEnvSource optional
@@ -52,13 +62,21 @@ core/v1/ConfigMapProjection optional
 core/v1/ConfigMapVolumeSource optional defaultMode
 core/v1/DownwardAPIVolumeFile mode
 core/v1/DownwardAPIVolumeSource defaultMode
+core/v1/EndpointAddress nodeName
+core/v1/EndpointPort appProtocol
+core/v1/FCVolumeSource lun
+core/v1/FileKeySelector optional
 core/v1/GRPCAction service
+core/v1/ISCSIPersistentVolumeSource initiatorName
+core/v1/ISCSIVolumeSource initiatorName
 core/v1/KeyToPath mode
 core/v1/PersistentVolumeClaimSpec storageClassName volumeMode volumeAttributesClassName
 core/v1/PersistentVolumeSpec volumeMode volumeAttributesClassName
 core/v1/PodDNSConfigOption value
+core/v1/PodResourceClaim resourceClaimName resourceClaimTemplateName
 core/v1/PodSecurityContext runAsUser runAsGroup runAsNonRoot fsGroup fsGroupChangePolicy
 core/v1/PodSecurityContext supplementalGroupsPolicy
+core/v1/PodSecurityContext seLinuxChangePolicy
 core/v1/PodSpec activeDeadlineSeconds automountServiceAccountToken enableServiceLinks hostUsers
 core/v1/PodSpec hostnameOverride
 core/v1/PodSpec preemptionPolicy priority runtimeClassName setHostnameAsFQDN shareProcessNamespace
@@ -66,6 +84,8 @@ core/v1/PodSpec terminationGracePeriodSeconds
 core/v1/PortStatus error
 core/v1/Probe terminationGracePeriodSeconds
 core/v1/ProjectedVolumeSource defaultMode
+core/v1/ReplicationControllerSpec replicas
+core/v1/SeccompProfile localhostProfile
 core/v1/Secret immutable
 core/v1/SecretEnvSource optional
 core/v1/SecretKeySelector optional
@@ -75,9 +95,6 @@ core/v1/SecurityContext allowPrivilegeEscalation privileged procMount readOnlyRo
 core/v1/SecurityContext runAsGroup
 core/v1/SecurityContext runAsNonRoot runAsUser
 core/v1/ServiceAccount automountServiceAccountToken
-core/v1/ReplicationControllerSpec replicas
-core/v1/EndpointAddress nodeName
-core/v1/EndpointPort appProtocol
 core/v1/ServiceAccountTokenProjection expirationSeconds
 core/v1/ServicePort appProtocol
 core/v1/ServiceSpec allocateLoadBalancerNodePorts internalTrafficPolicy ipFamilyPolicy
@@ -85,19 +102,38 @@ core/v1/ServiceSpec loadBalancerClass
 core/v1/ServiceSpec trafficDistribution
 core/v1/Toleration tolerationSeconds
 core/v1/TopologySpreadConstraint minDomains nodeAffinityPolicy nodeTaintsPolicy
+core/v1/TypedLocalObjectReference apiGroup
+core/v1/TypedObjectReference apiGroup namespace
+core/v1/VolumeMount recursiveReadOnly mountPropagation
+core/v1/WindowsSecurityContextOptions gmsaCredentialSpecName gmsaCredentialSpec runAsUserName
+core/v1/WindowsSecurityContextOptions hostProcess
 discovery/v1/Endpoint hostname nodeName zone
 discovery/v1/EndpointConditions ready serving terminating
 discovery/v1/EndpointPort name protocol port appProtocol
+flowcontrol/v1/ExemptPriorityLevelConfiguration nominalConcurrencyShares lendablePercent
+flowcontrol/v1/LimitedPriorityLevelConfiguration nominalConcurrencyShares lendablePercent
+flowcontrol/v1/LimitedPriorityLevelConfiguration borrowingLimitPercent
 meta/v1/ObjectMeta deletionGracePeriodSeconds
 meta/v1/OwnerReference controller blockOwnerDeletion
 networking/v1/HTTPIngressPath pathType
 networking/v1/IngressClassParametersReference scope
+networking/v1/IngressClassParametersReference apiGroup namespace
 networking/v1/IngressSpec ingressClassName
 networking/v1/NetworkPolicyPort endPort protocol
-resource/v1/DeviceAttribute bool int string version
 policy/v1/PodDisruptionBudgetSpec unhealthyPodEvictionPolicy
+resource/v1/Device nodeName allNodes bindsToNode allowMultipleAllocations
+resource/v1/DeviceAttribute bool int string version
+resource/v1/DeviceClassSpec extendedResourceName
+resource/v1/DeviceConstraint matchAttribute distinctAttribute
+resource/v1/DeviceToleration tolerationSeconds
+resource/v1/ExactDeviceRequest adminAccess
+resource/v1/ResourceSliceSpec nodeName allNodes perDeviceNodeSelection
 scheduling/v1/PriorityClass preemptionPolicy
+storage/v1/CSIDriverSpec attachRequired fsGroupPolicy nodeAllocatableUpdatePeriodSeconds
 storage/v1/StorageClass allowVolumeExpansion reclaimPolicy volumeBindingMode
+storage/v1/TokenRequest expirationSeconds
+storage/v1/VolumeAttachmentSource persistentVolumeName
+storage/v1/VolumeNodeResources count
 """
 
 

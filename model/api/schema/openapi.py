@@ -202,6 +202,9 @@ def _check_leaf(value: Any, type: str, path: str) -> Iterator[Cause]:
     elif type in ("time", "micro") and parse_time(value) is None:
         what = f"expected a time like 2026-11-28T13:00:00Z, found {words(value)}"
         yield Cause(path, INVALID, what)
+    elif type == "micro" and not re.search(r"[.,]\d{6}\D", value):
+        what = f"expected microseconds, as in 2026-11-28T13:00:00.000000Z, found {words(value)}"
+        yield Cause(path, INVALID, what)
 
 
 def _check_quantity(value: Any, path: str) -> Iterator[Cause]:

@@ -59,12 +59,15 @@ def schemas(definition: CustomResourceDefinition) -> Causes:
             yield from _root(root, at)
 
 
+_UNSUPPORTED = ("$ref", "$schema", "definitions", "dependencies", "id", "patternProperties")
 _TYPES = ("array", "boolean", "integer", "number", "object", "string")
 
 
 def _root(node: Node, path: str) -> Causes:
     if node.get("type") not in (None, "object"):
         yield Cause(f"{path}.type", INVALID, "must be object at the root")
+    if node.get("nullable"):
+        yield Cause(f"{path}.nullable", FORBIDDEN, "cannot be true at the root")
     yield from _node(node, path, 0)
 
 
@@ -80,8 +83,12 @@ def _node(node: Any, path: str, depth: int) -> Causes:
     if not node.get("type") and not is_untyped:
         where = "at the root" if not depth else "for specified object fields"
         yield Cause(f"{path}.type", REQUIRED, f"must not be empty {where}")
-    if node.get(INT_OR_STRING) and node.get("type"):
-        yield Cause(f"{path}.type", FORBIDDEN, f"must be empty if {INT_OR_STRING} is true")
+    for key in filter(node.get, _UNSUPPORTED):
+        yield Cause(f"{path}.{key}", FORBIDDEN, "is not supported")
+    map_type = node.get("x-kubernetes-map-type")
+    yield from among(map_type, ("atomic", "granular"), f"{path}.x-kubernetes-map-type")
+    if map_type is not None and node.get("type") != "object":
+        yield Cause(f"{path}.type", INVALID, "must be object if x-kubernetes-map-type is set")
     yield from among(node.get("type") or None, _TYPES, f"{path}.type")
     if node.get(PRESERVES) is False:
         yield Cause(f"{path}.{PRESERVES}", INVALID, "must be true or unset")

@@ -121,7 +121,7 @@ CASES: list[tuple[Any, str, Any, str, str]] = [
     (BUDGET, "spec.maxUnavailable", "200%", "spec.maxUnavailable", "Invalid"),
     (BUDGET, "spec.maxUnavailable", "many", "spec.maxUnavailable", "Invalid"),
     (BUDGET, "metadata.name", "a/b", "metadata.name", "Invalid"),
-    (SERVICE, "metadata.name", "1web", "metadata.name", "Invalid"),
+    (SERVICE, "metadata.name", "web.1", "metadata.name", "Invalid"),
     (SERVICE, "spec.ports", [], "spec.ports", "Required"),
     (SERVICE, "spec.ports", [{"port": 70000}], "spec.ports[0].port", "Invalid"),
     (

@@ -1,8 +1,8 @@
 """The ``validation`` suite: does the model accept exactly the objects that Kubernetes accepts?
 
-A line of a recording has an ``id``, a valid ``object`` and its ``mutations``, each as [edits, status
-code, first error]. Each mutated object goes to the model's API server and to the manifest reader,
-and agrees only if both decide as the real server did. Messages are not compared.
+A line of a recording has an ``id``, a valid ``object`` and its ``mutations``, each as [edits,
+status code, first error]. Each mutated object goes to the model's API server and to the manifest
+reader, and agrees only if both decide as the real server did. Messages are not compared.
 """
 
 from __future__ import annotations
