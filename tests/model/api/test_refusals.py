@@ -95,7 +95,7 @@ OF_PODS: list[Case] = [
         "NotSupported",
     ),
     (SIDE, "spec.initContainers.0.name", "c", "spec.initContainers[0].name", "Duplicate"),
-    (POD, f"{POD_1}.restartPolicy", "Always", f"{C}.restartPolicy", "Forbidden"),
+    (POD, f"{POD_1}.restartPolicy", "Daily", f"{C}.restartPolicy", "NotSupported"),
     (POD, f"{POD_1}.lifecycle", {"preStop": {}}, f"{C}.lifecycle.preStop", "Required"),
     (POD, f"{POD_1}.imagePullPolicy", "Daily", f"{C}.imagePullPolicy", "NotSupported"),
     (
