@@ -14,6 +14,7 @@ from typing import Any
 from wavetank.invariants.own.exemptions import CURRENT_STATE_FIELDS, RETAINED_KINDS
 from wavetank.invariants.served.final_state import (
     ANY,
+    MOCK_STATE,
     OPTIONAL,
     Entries,
     count_differences,
@@ -42,7 +43,8 @@ def required_of(fresh: Entries, earlier: Sequence[Entries], found: Entries) -> E
 
     def is_exempt(name: str) -> bool:
         optional = (pattern for pattern, content in fresh if content == OPTIONAL)
-        return kind_in(name) in RETAINED_KINDS or any(fnmatchcase(name, each) for each in optional)
+        has_history = kind_in(name) in RETAINED_KINDS or name == MOCK_STATE
+        return has_history or any(fnmatchcase(name, each) for each in optional)
 
     pairs, missing, extra = pair_up(
         [each for each in fresh if not is_exempt(each[0])],

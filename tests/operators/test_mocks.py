@@ -8,8 +8,16 @@ from base64 import b64encode
 
 import pytest
 
-from tests.operators.support import EXAMPLES, after_creation, hunt_for, on_write, story_of
+from tests.operators.support import (
+    EXAMPLES,
+    after_creation,
+    hunt_for,
+    on_write,
+    operator_file,
+    story_of,
+)
 from wavetank import mock_exec, mock_http
+from wavetank.cli import main
 from wavetank.model.api.objects import decode_object
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.worlds.served_cluster import complete_cluster
@@ -118,6 +126,22 @@ def test_unanswered_calls_are_named():
         "connect to other.test:81",
         "use the subresource exec of pods/db-0",
     ]
+
+
+@pytest.mark.slow
+def test_an_unanswered_call_is_the_reason_for_an_undecided_verdict(tmp_path, capsys):
+    source = f"""
+    def reconcile(site):
+        set_status(site, ready=0)
+        ask("GET", "{EXEC}")
+    """
+    operator = str(operator_file(tmp_path, source))
+    assert main(["hunt", "--operator", operator, str(EXAMPLES), "--steps", "1"]) == 3
+    output = " ".join(capsys.readouterr().out.split())
+    assert (
+        "not judged: the operator got no answer when it tried to use the subresource ex" in output
+    )
+    assert "entry point: main()" in output
 
 
 def test_values_of_secrets_reach_neither_the_report_nor_the_trace():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import shlex
 from collections.abc import Sequence
 from itertools import groupby
 from pathlib import Path
@@ -13,7 +14,7 @@ from attrs import asdict
 
 from wavetank.cli.options import budget_of, parse_fault_kinds, trace_folder_of, warn
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
-from wavetank.extensions import invariant_named, invariants_for, level_named
+from wavetank.extensions import invariant_named, invariants_for, level_named, loaded_extensions
 from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_keys
@@ -129,17 +130,19 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
             command = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {command}")
-            print_line(f"  retest after a fix: {command} --operator {operator}")
+            print_line(f"  retest after a fix: {with_mocks(command)} --operator {operator}")
+    if result.fault_free is not None:
+        print_line(f"entry point: {result.fault_free.entry_point}")
     if result.refused:
         warn(
-            "the operator can reach only the simulated API server; blocked its attempts to "
+            "the operator can reach only the API server and mocks; blocked its attempts to "
             + format_names(result.refused)
         )
     print_untested(result)
     if result.undecided:
+        why = why_unanswered(result.unanswered) or "the operator sent too many requests"
         print_line(
-            f"the final state of {format_count(result.undecided, 'run')} was not judged: the "
-            "operator was still waiting for something that is blocked, or sent too many requests"
+            f"the final state of {format_count(result.undecided, 'run')} was not judged: {why}"
         )
     if result.differs:
         print_line(
@@ -153,6 +156,22 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
         f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
         f"{result.seconds:.1f} s)"
     )
+
+
+def why_unanswered(attempts: Sequence[str]) -> str:
+    """Return the reason and the remedy if the operator's calls got no answer, otherwise ""."""
+    from wavetank.operators.request_text import describe_no_answer
+
+    return f"the operator {describe_no_answer(attempts)}" if attempts else ""
+
+
+def with_mocks(command: str) -> str:
+    """Return a replay command with the files of the mocks, which only a retest needs."""
+    from wavetank.operators.mocks import has_mocks
+
+    files = (str(each.path or each.given) for each in loaded_extensions() if has_mocks())
+    missing = (each for each in map(shlex.quote, files) if f"--with {each}" not in command)
+    return " --with ".join((command, *missing))
 
 
 def print_fault_free_run(result: Any, options: argparse.Namespace) -> None:
@@ -272,6 +291,8 @@ def result_to_json(result: Any, kept: SaveResult, show_fault_free: bool = False)
         "differs": result.differs,
         "undecided": result.undecided,
         "blocked": list(result.refused),
+        "unanswered": list(result.unanswered),
+        "entry_point": result.fault_free.entry_point if result.fault_free else "",
         "idle": result.is_idle,
         "not_found": list(result.never_found),
         "doubts": list(result.doubts),
@@ -304,7 +325,8 @@ def replay_operator(trace: Trace, path: Path, operator: str) -> int:
             print_result(f"{path}: {rerun.broken} is violated")
         return 1
     if not rerun.is_decided:
-        print_result(f"{path}: undecided: the operator did not finish, so its end was not judged")
+        why = why_unanswered([*rerun.outcome.tank.refused])
+        print_result(f"{path}: undecided: {why or 'the operator did not finish'}")
         return 3
     print_result(f"{path}: {trace.invariant} holds now")
     return 0

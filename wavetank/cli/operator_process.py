@@ -17,6 +17,8 @@ from wavetank.cli.operator import (
     print_violation,
     result_to_json,
     selected_invariants,
+    why_unanswered,
+    with_mocks,
 )
 from wavetank.cli.options import (
     budget_of,
@@ -162,15 +164,19 @@ def _print_details(
             replay = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {replay}")
-            print_line(f"  retest after a fix: {replay} --operator -- {shlex.join(command)}")
+            retest = f"{with_mocks(replay)} --operator -- {shlex.join(command)}"
+            print_line(f"  retest after a fix: {retest}")
     print_untested(result)
     _print_clock(hunt)
     for each in dict.fromkeys(hunt.unrepeated):
         print_line(f"seen in one run, but in none of its repetitions: {each}")
     if result.undecided:
+        why = why_unanswered(result.unanswered) or (
+            "the operator did not become idle in time; try a larger --patience or a less busy "
+            "machine"
+        )
         print_line(
-            f"the final state of {format_count(result.undecided, 'run')} was not judged: the "
-            "operator did not become idle in time; try a larger --patience or a less busy machine"
+            f"the final state of {format_count(result.undecided, 'run')} was not judged: {why}"
         )
 
 
@@ -219,7 +225,8 @@ def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int
         print_result(f"{path}: {name} is violated in {count} runs")
         return 1
     if hunt.undecided:
-        print_result(f"{path}: undecided: the operator did not become idle in time")
+        why = why_unanswered([*hunt.refused]) or "the operator did not become idle in time"
+        print_result(f"{path}: undecided: {why}")
         return 3
     if hunt.other_violations:
         print_result(f"{path}: undecided: {name} was violated, but not when the run was repeated")

@@ -80,6 +80,7 @@ class OperatorHuntResult:
     - ``doubts``: the signs that it does not work even without faults. Any of them rules out a pass.
     - ``coverage``: what was tried, and how the first fault-free run ended.
     - ``fault_free``: that run, or None if the hunt was interrupted in it.
+    - ``unanswered``: the calls for want of which runs could not be judged.
     """
 
     found: OperatorCounterexample | None
@@ -96,6 +97,7 @@ class OperatorHuntResult:
     doubts: tuple[str, ...] = ()
     coverage: Coverage = Coverage()
     fault_free: OperatorRun | None = field(default=None, repr=False, eq=False)
+    unanswered: tuple[str, ...] = field(default=(), kw_only=True)
 
     @property
     def is_open(self) -> bool:
@@ -216,6 +218,7 @@ class OperatorHunt:
         )
         self.runs = self.steps = self.undecided = 0
         self.refused: dict[str, None] = {}
+        self.unanswered: dict[str, None] = {}
         self._has_effects = False
         self.doubts: dict[str, None] = {}
         self._first: OperatorRun | None = None
@@ -250,6 +253,9 @@ class OperatorHunt:
             outcome = self.run(plan, given)
             is_decided = self.oracle.judge(plan, outcome)
         self.undecided += not is_decided
+        if not self.oracle.can_judge(outcome):
+            failed = f"connect ({outcome.tank.failures.last_error})"
+            self.unanswered |= dict.fromkeys(outcome.tank.refused or [failed])
         return outcome
 
     def _refuse_rejected_operations(self, outcome: OperatorRun) -> None:
@@ -333,6 +339,7 @@ class OperatorHunt:
             tuple(self.doubts),
             self._coverage(),
             self._first,
+            unanswered=tuple(self.unanswered),
         )
 
     def _coverage(self) -> Coverage:

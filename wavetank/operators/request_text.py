@@ -60,6 +60,14 @@ def describe_missing(request: IncomingRequest, rows: Mapping[str, Kind]) -> str 
     return f"Namespace {namespace[:-1]}" if row is not None and namespace else None
 
 
+def describe_no_answer(attempts: Sequence[str]) -> str:
+    """Describe what the operator tried in vain, and the remedy."""
+    return (
+        f"got no answer when it tried to {format_names(attempts)}; HTTP and exec can be mocked, "
+        "with mock_http and mock_exec in a file for --with"
+    )
+
+
 def describe_unanswered(path: str) -> str:
     """Describe a request that got HTTP 501: ``use the subresource exec of pods/db-0``."""
     found = re.search(r"/(pods|services|nodes)/([^/]+)/([^/]+)", path)

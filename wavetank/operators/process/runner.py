@@ -11,6 +11,7 @@ from wavetank.operators.interface import OperatorRun
 from wavetank.operators.process.clock import UncontrollableError, go_binary
 from wavetank.operators.process.simulated_time import SimulatedTimeSimulation
 from wavetank.operators.process.simulation import ProcessSimulation, Waiting
+from wavetank.operators.request_text import describe_no_answer
 from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.fault_schedule import FaultSchedule
 from wavetank.support.errors import BadInput
@@ -76,4 +77,5 @@ def _require_work(tank: ProcessSimulation) -> None:
             "{kubeconfig} as an argument, and a slow start needs a larger --patience"
         )
     if not (tank.writes or tank.is_cut_short or tank.has_rejections):
-        raise tank.process.error("made no API writes in response to any user operation")
+        why = f", and {describe_no_answer([*tank.refused])}" if tank.refused else ""
+        raise tank.process.error(f"made no API writes in response to any user operation{why}")
