@@ -10,8 +10,13 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from attrs import asdict
+from attrs import asdict, evolve
 
+from wavetank.cli.operator_manifests import (
+    load_cluster,
+    missing_rules_to_json,
+    print_missing_rules,
+)
 from wavetank.cli.options import budget_of, parse_fault_kinds, trace_folder_of, warn
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
 from wavetank.extensions import invariant_named, invariants_for, level_named, loaded_extensions
@@ -54,12 +59,11 @@ def hunt_operator(options: argparse.Namespace) -> int:
     runner = import_runner()
     from wavetank.operators.program import OperatorProgram
     from wavetank.operators.script import read_script
-    from wavetank.serve.cluster import load_cluster_config
 
     without = excluded_faults(options)
     budget = budget_of(options, DEFAULT_BUDGET)
     folder = trace_folder_of(options)
-    config = load_cluster_config(options.manifests, options.manifest_gates)
+    config = load_cluster(options)
     user = None if options.script is None else read_script(options.script, config)
     hunt = runner.OperatorHunt(
         OperatorProgram(options.operator),
@@ -75,6 +79,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
             options.findings or 1,
             lambda: show(f"{options.operator}: {hunt.runs:,} runs, {hunt.steps:,} steps"),
         )
+    result = evolve(result, is_rbac_strict=options.strict_rbac)
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
     if options.format == "json":
         print(json.dumps(result_to_json(result, kept, options.show_fault_free), indent=2))
@@ -112,7 +117,7 @@ def selected_invariants(text: str | None) -> tuple[str, ...] | None:
 
 
 def _exit_code(result: Any) -> int:
-    if result.found:
+    if result.has_failed:
         return 1
     if result.interrupted:
         return 130
@@ -149,10 +154,8 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
             f"the operator is not deterministic; a second run differs: {result.differs}",
             style="bold",
         )
-    count = len(result.counterexamples)
-    summary = format_count(count, "counterexample") if count else "no violation found"
     print_result(
-        f"{VERDICTS[_exit_code(result)]}: {summary} (operator {operator}; "
+        f"{VERDICTS[_exit_code(result)]}: {result.summary} (operator {operator}; "
         f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
         f"{result.seconds:.1f} s)"
     )
@@ -186,6 +189,7 @@ def print_untested(result: Any) -> None:
     """If nothing was found, print what was covered, and the signs that it was not enough."""
     from wavetank.operators.request_text import format_names
 
+    print_missing_rules(result.missing_rules)
     if result.found:
         return
     for line in result.coverage.lines() if result.fault_free else ():
@@ -294,6 +298,7 @@ def result_to_json(result: Any, kept: SaveResult, show_fault_free: bool = False)
         "unanswered": list(result.unanswered),
         "entry_point": result.fault_free.entry_point if result.fault_free else "",
         "idle": result.is_idle,
+        "missing_rules": missing_rules_to_json(result.missing_rules),
         "not_found": list(result.never_found),
         "doubts": list(result.doubts),
         "coverage": asdict(result.coverage),

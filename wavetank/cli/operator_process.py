@@ -5,8 +5,11 @@ from __future__ import annotations
 import argparse
 import json
 import shlex
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from attrs import evolve
 
 from wavetank.cli.operator import (
     excluded_faults,
@@ -20,6 +23,7 @@ from wavetank.cli.operator import (
     why_unanswered,
     with_mocks,
 )
+from wavetank.cli.operator_manifests import add_manager_options, load_cluster, print_taken
 from wavetank.cli.options import (
     budget_of,
     positive_int,
@@ -54,6 +58,7 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
         "for this long. Below 2m, one that a later retry could mend is undecided (default: 10s)",
     )
     if is_hunt:
+        add_manager_options(parser)
         add(
             "--runs",
             type=positive_int,
@@ -81,6 +86,9 @@ def has_command(options: argparse.Namespace) -> bool:
     """Return whether the operator is a command. Raises ``BadInput`` if the options do not fit."""
     if options.after_dashes:
         return True
+    for name in ("deployment", "strict_rbac") if options.operator is None else ():
+        if getattr(options, name, None):
+            raise BadInput(f"--{name.replace('_', '-')} needs --operator")
     if options.operator == "":
         raise BadInput("--operator needs a Python file or module, or a command after --")
     for name in ("patience", "runs", "idle", "controllers"):
@@ -94,7 +102,6 @@ def hunt_process(options: argparse.Namespace) -> int:
     import_runner()
     from wavetank.operators.process.hunt import DEFAULT_IDLE_S, DEFAULT_PATIENCE_S, ProcessHunt
     from wavetank.operators.script import read_script
-    from wavetank.serve.cluster import load_cluster_config
     from wavetank.serve.controller_selection import with_controllers
 
     if any(path.endswith(".py") for path in options.manifests):
@@ -102,7 +109,7 @@ def hunt_process(options: argparse.Namespace) -> int:
     without = excluded_faults(options)
     budget = budget_of(options, None if options.runs else DEFAULT_PROCESS_BUDGET)
     folder = trace_folder_of(options)
-    config = load_cluster_config(options.manifests, options.manifest_gates)
+    config = load_cluster(options)
     if options.controllers is not None:
         config = with_controllers(config, options.controllers)
     _isolate()
@@ -116,13 +123,15 @@ def hunt_process(options: argparse.Namespace) -> int:
         max_runs=options.runs,
         idle=options.idle or DEFAULT_IDLE_S,
     )
+    hunt.process.on_first_start = partial(print_taken, options)
     label = f"{hunt.runner.name}, seed {options.seed}"
     with logged_status(f"{label}: starting") as show:
         hunt.on_run = lambda phase: show(f"{label}: {phase}, {format_count(hunt.runs, 'run')}")
         result = hunt.go(budget, options.seed, options.findings or 1)
+    result = evolve(result, is_rbac_strict=options.strict_rbac)
     kept = save_traces(tuple(each.trace for each in result.counterexamples), folder)
     is_open = result.is_open or hunt.unrepeated or hunt.premature
-    code = 1 if result.found else 130 if result.interrupted else 3 if is_open else 0
+    code = 1 if result.has_failed else 130 if result.interrupted else 3 if is_open else 0
     if options.format == "json":
         data = result_to_json(result, kept, options.show_fault_free)
         for entry, found in zip(data["counterexamples"], result.counterexamples, strict=True):
@@ -133,11 +142,10 @@ def hunt_process(options: argparse.Namespace) -> int:
     else:
         print_fault_free_run(result, options)
         _print_details(hunt, result, kept, options.after_dashes)
-        number = len(result.counterexamples)
-        summary = format_count(number, "counterexample") if number else "no violation found"
         print_result(
-            f"{VERDICTS[code]}: {summary} (operator {label}; {format_count(result.runs, 'run')}, "
-            f"{format_count(result.steps, 'step')}, {result.seconds:.1f} s)"
+            f"{VERDICTS[code]}: {result.summary} (operator {label}; "
+            f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
+            f"{result.seconds:.1f} s)"
         )
     warn_if_unsaved(kept)
     return code

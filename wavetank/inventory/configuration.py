@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.devices import device_objects
@@ -92,12 +92,15 @@ class ManifestModel:
     left_out: tuple[str, ...] = ()
 
 
-def load_manifest_model(paths: Sequence[str]) -> ManifestModel:
-    """Read manifests and build their configuration.
+def load_manifest_model(
+    paths: Sequence[str], prepare: Callable[[Manifests], Manifests] | None = None
+) -> ManifestModel:
+    """Read manifests and build their configuration, after ``prepare`` has changed them.
 
     Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
     """
     manifests = as_installed(read_manifests(paths))
+    manifests = manifests if prepare is None else prepare(manifests)
     config, made_up = build_kube_config(manifests)
     why = describe_excess_pods(manifests)
     if why:

@@ -254,6 +254,7 @@ def read_documents(
             if known is not found and (
                 found.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
                 or (found.kind in _REPEATABLE_KINDS and known == found)
+                or _is_other_version(known, found)
             ):
                 continue  # files may repeat a Namespace; Events are listed in two API groups
             _check_unique_name(found, place, seen)
@@ -300,6 +301,11 @@ def read_built_in(item: Located, place: SourceLocation) -> tuple[Any, SourceLoca
     except BadInput as error:
         raise BadInput(re.sub(rf"\({row.kind} \S*\)", f"({place.object})", str(error))) from None
     return obj, evolve(found, object=place.object)
+
+
+def _is_other_version(one: Any, other: Any) -> bool:
+    """Return whether a custom resource is given in two versions, as in kubebuilder's samples."""
+    return getattr(one, "api_version", "") != getattr(other, "api_version", "")
 
 
 def _with_min_replicas(obj: Any, replicas: int) -> Any:

@@ -41,6 +41,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 from wavetank.operators.failures import Failures
 from wavetank.operators.mock_calls import MockCalls
+from wavetank.operators.permissions import Permissions
 from wavetank.operators.request_text import (
     changed_fields,
     describe_changes,
@@ -131,7 +132,8 @@ class OperatorCluster:
     ) -> None:
         self.fate, self.clock, self.quiet_period = fate, clock, quiet_period
         self.session = Session(_with_spare_servers(Same(config)))
-        self.session.alter = self._altered
+        self.session.alter = lambda call: self.admit(self._altered(call))
+        self.config, self.permissions = config, Permissions(config)
         self.mocks = MockCalls(self)
         self.log: list[str] = []
         self.story: list[tuple[float, str]] = []
@@ -180,6 +182,7 @@ class OperatorCluster:
         path = request.target.partition("?")[0]
         is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
         request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
+        request = evolve(request, user=self.permissions.user)
         shape, fault = request_shape(request.method, request.target), None
         if is_resource_path and self._may_fail(request):
             sort = READS if request.method in ("GET", "HEAD") else WRITES
@@ -187,7 +190,7 @@ class OperatorCluster:
         self._odd = fault
         self._notice_changes()
         if fault is not None and fault.what == "conflict":
-            touch_object(self.session, path)
+            touch_object(self.session, path, self.admit)
             self._odd = None  # the API server decides whether the request conflicts
         self.session.seen = ()
         try:
@@ -197,6 +200,7 @@ class OperatorCluster:
                 500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
             )
         revision, self._revision_seen = self._revision_seen, self.session.plane.store.revision
+        self.permissions.observe(self.session, answer)
         self._note(request, answer, fault, self._record_writes())
         target = describe_target(request, self._rows())
         if is_resource_path and fault is None:
@@ -220,6 +224,10 @@ class OperatorCluster:
 
     def _may_fail(self, request: IncomingRequest) -> bool:
         return "selfsubject" not in request.target.partition("?")[0]
+
+    def admit(self, call: Call) -> Call:
+        """Return a request with the responses of the operator's webhooks, if it can serve any."""
+        return call
 
     def _altered(self, call: Call) -> Call:
         """Apply the current fault and the choice of API server to a request from the operator."""

@@ -14,6 +14,7 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from wavetank.hunts.budget import Budget
+from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import present_names
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
@@ -22,6 +23,7 @@ from wavetank.model.world import Action
 from wavetank.operators.cluster import WRONG_END
 from wavetank.operators.interface import OperatorRun, OperatorRunner
 from wavetank.operators.oracle import Oracle
+from wavetank.operators.permissions import MissingRule
 from wavetank.operators.plan import OperatorPlan, attach_plan
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.request_text import format_names
@@ -81,6 +83,7 @@ class OperatorHuntResult:
     - ``coverage``: what was tried, and how the first fault-free run ended.
     - ``fault_free``: that run, or None if the hunt was interrupted in it.
     - ``unanswered``: the calls for want of which runs could not be judged.
+    - ``missing_rules``: what its role lacks. With ``is_rbac_strict``, that is a failure.
     """
 
     found: OperatorCounterexample | None
@@ -94,10 +97,24 @@ class OperatorHuntResult:
     refused: tuple[str, ...] = ()
     is_idle: bool = False
     never_found: tuple[str, ...] = ()
+    missing_rules: frozenset[MissingRule] = field(default=frozenset(), kw_only=True)
+    is_rbac_strict: bool = field(default=False, kw_only=True)
     doubts: tuple[str, ...] = ()
     coverage: Coverage = Coverage()
     fault_free: OperatorRun | None = field(default=None, repr=False, eq=False)
     unanswered: tuple[str, ...] = field(default=(), kw_only=True)
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the operator fails the test."""
+        return self.found is not None or (self.is_rbac_strict and bool(self.missing_rules))
+
+    @property
+    def summary(self) -> str:
+        """What was found, in a few words."""
+        if self.found is not None:
+            return format_count(len(self.counterexamples), "counterexample")
+        return "its role lacks rules" if self.has_failed else "no violation found"
 
     @property
     def is_open(self) -> bool:
@@ -219,6 +236,7 @@ class OperatorHunt:
         self.runs = self.steps = self.undecided = 0
         self.refused: dict[str, None] = {}
         self.unanswered: dict[str, None] = {}
+        self.missing_rules: set[MissingRule] = set()
         self._has_effects = False
         self.doubts: dict[str, None] = {}
         self._first: OperatorRun | None = None
@@ -238,6 +256,7 @@ class OperatorHunt:
         self.runs += 1
         self.steps += len(outcome.tank.session.run.actions)
         self.refused |= dict.fromkeys(outcome.tank.refused)
+        self.missing_rules |= outcome.tank.permissions.missing
         return outcome
 
     def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
@@ -340,6 +359,7 @@ class OperatorHunt:
             self._coverage(),
             self._first,
             unanswered=tuple(self.unanswered),
+            missing_rules=frozenset(self.missing_rules),
         )
 
     def _coverage(self) -> Coverage:

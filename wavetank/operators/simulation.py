@@ -12,6 +12,7 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 
 from wavetank.compat.imports import warn_deprecated
+from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.cluster import BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX
@@ -63,6 +64,7 @@ class OperatorSimulation(OperatorCluster):
     - ``is_up``: whether the operator is running.
     - ``down``: if it is not, the seconds until its restart.
     - ``is_over``: whether the run has ended.
+    - ``pod_names``: the pods that the replicas of an operator process stand for.
     - ``stop``: called when the operator is killed, and when the run ends.
     """
 
@@ -85,6 +87,7 @@ class OperatorSimulation(OperatorCluster):
         self._is_told: set[str] = set()
         self._has_turn = False
         self._looks = 0
+        self.pod_names: set[str] = set()
         self._look_ahead()
 
     # -- Time -------------------------------------------------------------------------------------
@@ -213,12 +216,15 @@ class OperatorSimulation(OperatorCluster):
             return
         self._is_told.discard(name)
         self._sync()
-        events = self.session.deliver(name, twice=fault_type == "doubled")
+        events = self._take_events(name, twice=fault_type == "doubled")
         if events:
             self.log.append(f"{self.agenda.now:.3f} {len(events)} events of {watch[2]}")
             talk.tell(encode_watch_events(self.session, watch[1], events, True))
         if fault_type == "dropped" or self.session.is_over(name):
             self._end(name, talk)
+
+    def _take_events(self, name: str, *, twice: bool) -> Sequence[WatchEvent]:
+        return self.session.deliver(name, twice=twice)
 
     def _end(self, name: str, talk: ServerConnection) -> None:
         watch = self._watches.get(name)

@@ -8,7 +8,7 @@ restart. Durations are in simulated seconds.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 
 from attrs import define, evolve, field, frozen
 
@@ -68,17 +68,21 @@ def request_shape(method: str, target: str) -> str:
     return f"{method} {path}{'?' if parameters else ''}{'&'.join(parameters)}"
 
 
-def touch_object(session: Session, target: str) -> None:
+def touch_object(
+    session: Session, target: str, admit: Callable[[Call], Call] = lambda call: call
+) -> None:
     """Let another client modify the object at ``target``, as happens before any real conflict.
 
-    An annotation is added and removed again, so only the resourceVersion changes.
+    An annotation is added and removed again, so only the resourceVersion changes. ``admit`` adds
+    the responses of webhooks.
     """
     parsed = take_apart(path := target.partition("?")[0])
     if parsed is not None and len(parsed.within) > 2:
         path = path.rpartition("/")[0]  # a subresource
     for value in ("true", None):
         body = json_text({"metadata": {"annotations": {_TOUCH_ANNOTATION: value}}})
-        session.answered(Call(OTHER_CLIENT, "PATCH", path, content_type=MERGE_PATCH, body=body))
+        call = Call(OTHER_CLIENT, "PATCH", path, content_type=MERGE_PATCH, body=body)
+        session.answered(admit(call))
 
 
 def apply_fault(call: Call, odd: InjectedFault | None) -> Call:

@@ -25,6 +25,9 @@ from wavetank.model.apiserver.admission.hooks import address_of
 from wavetank.support.errors import BadInput, truncate_name
 
 MAX_RESPONSE_BYTES = 64 * 1024**2
+ANY_DATE = "wavetank.dev/any-date"
+"""A key of ``clientConfig``: the server's clock is simulated, so ignore certificate dates."""
+_NO_CHECK_TIME = 0x200000  # in OpenSSL's X509_V_FLAG
 _SERVICE = re.compile(r"[a-z0-9-]+/[a-z0-9-]+(:[0-9]{1,5})?")
 
 
@@ -94,10 +97,11 @@ def is_loopback(host: str) -> bool:
 
 
 @lru_cache(maxsize=32)
-def _context(ca_bundle: str) -> ssl.SSLContext:
+def _context(ca_bundle: str, is_any_date: bool = False) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.hostname_checks_common_name = False
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # Go trusts any certificate of the bundle
+    context.verify_flags |= _NO_CHECK_TIME * is_any_date
     if not ca_bundle:
         context.load_default_certs()
         return context
@@ -112,7 +116,8 @@ async def post(webhook: Rest, services: Mapping[str, int], body: bytes, seconds:
     """Post a review and return the response body. Raises :class:`WebhookError`."""
     try:
         endpoint = endpoint_of(webhook, services)
-        context = _context(text_of(within(webhook, "clientConfig"), "caBundle"))
+        client = within(webhook, "clientConfig")
+        context = _context(text_of(client, "caBundle"), ANY_DATE in client)
         async with asyncio.timeout(seconds):
             return await _exchange(endpoint, context, body, seconds)
     except TimeoutError:

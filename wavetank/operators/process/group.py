@@ -23,6 +23,8 @@ KUBECONFIG_PLACEHOLDER = "{kubeconfig}"
 _CLUSTER_VARIABLES = ("KUBERNETES_SERVICE_", "KUBERNETES_PORT", "KUBERNETES_MASTER", "HELM_KUBE")
 """Prefixes of the environment variables that name another cluster."""
 
+_OWN_VARIABLES = ("HOME", "KUBECONFIG", "NO_PROXY", "no_proxy")
+
 _NO_START_TIME = "the program has no start time; pass one to `start` for a controlled clock"
 
 _PROC = Path("/proc")
@@ -35,11 +37,13 @@ def kubeconfig_in(home: Path) -> Path:
     return home / ".kube" / "config"
 
 
-def isolated_environment(home: Path, url: str, variables: Mapping[str, str] = {}) -> dict[str, str]:
+def isolated_environment(
+    home: Path, url: str, variables: Mapping[str, str] = {}, namespace: str = "default"
+) -> dict[str, str]:
     """Write a kubeconfig for ``url`` into ``home``, and return an environment with no other."""
     kubeconfig = kubeconfig_in(home)
     kubeconfig.parent.mkdir(exist_ok=True)
-    kubeconfig.write_text(json.dumps(build_kubeconfig(url)), encoding="utf-8")
+    kubeconfig.write_text(json.dumps(build_kubeconfig(url, namespace=namespace)), encoding="utf-8")
     kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_VARIABLES)}
     kept |= variables
     unproxied = ",".join(filter(None, (kept.get("NO_PROXY") or kept.get("no_proxy"), "127.0.0.1")))
@@ -113,11 +117,13 @@ class ProcessGroup(Process):
         *,
         variables: Mapping[str, str] = {},
         inside: Callable[[], AbstractContextManager[None]] = nullcontext,
+        namespace: str = "default",
     ) -> None:
         self._inside = inside
-        self._environment = environment = isolated_environment(home, url, variables)
+        self._environment = environment = isolated_environment(home, url, variables, namespace)
         words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
         super().__init__(name, words, home / "operator.log", env=environment)
+        self._words = words
         self.clock = Clock(self, _NO_START_TIME)
         self._known: list[_Entry] = []
         self._scanned = 0.0
@@ -125,6 +131,11 @@ class ProcessGroup(Process):
     def prefer(self, variables: Mapping[str, str]) -> None:
         """Set those of the environment ``variables`` that have no value yet."""
         self._environment |= {**variables, **self._environment}
+
+    def configure(self, arguments: Sequence[str], variables: Mapping[str, str]) -> None:
+        """Add ``arguments`` and ``variables`` to the next start. It keeps its home and cluster."""
+        self._command = [*self._words, *arguments]
+        self._environment.update({k: v for k, v in variables.items() if k not in _OWN_VARIABLES})
 
     def start(self, now: float | None = None) -> None:
         """Start the program as the leader of a new process group, unless it has been started.

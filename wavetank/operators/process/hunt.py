@@ -158,6 +158,11 @@ class ProcessHunt(OperatorHunt):
             yield evolve(first[0], errands=(*first[0].errands, waiting_for(self.idle))), ()
         yield from attempts
 
+    @property
+    def process(self) -> ProcessRunner:
+        """The runner of the command."""
+        return self._process
+
     @contextmanager
     def _in_phase(self, phase: str) -> Iterator[None]:
         before, self._phase = self._phase, phase

@@ -82,10 +82,17 @@ class Namespaces:
                 self._place = _Place()
 
     @contextmanager
-    def entered(self) -> Iterator[None]:
+    def entered(self, *, network_only: bool = False) -> Iterator[None]:
         """Run a block inside. Its sockets and children stay there. It must start no thread."""
         if self._place is None:
             yield
+        elif network_only:
+            with closing(_Place()) as before:
+                try:
+                    self._place.enter_network()
+                    yield
+                finally:
+                    before.enter_network()
         else:
             with _returning():
                 self._place.enter()
@@ -99,7 +106,7 @@ class Namespaces:
 
     def mount(self, mounts: Mapping[Path, Path], scratch: Path, keep: Collection[Path]) -> None:
         """Show each source at its target path inside. See :func:`_mount_privately`."""
-        if self._place is not None:
+        if self._place is not None and mounts:
             with closing(self._place), self.entered():
                 _mount_privately(mounts, scratch, keep)
                 self._place = _Place()
@@ -116,6 +123,9 @@ class _Place:
     def __init__(self) -> None:
         self._files = [os.open(f"/proc/thread-self/ns/{n}", os.O_RDONLY) for n in _NAMESPACES]
         self._files += [os.open(each, os.O_PATH) for each in "/."]
+
+    def enter_network(self) -> None:
+        _call("setns", self._files[0], _NAMESPACES["net"])
 
     def enter(self) -> None:
         *namespaces, root, folder = self._files

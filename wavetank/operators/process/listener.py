@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import selectors
 import socket
+import ssl
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -14,12 +15,20 @@ from wavetank.serve.server import HOST
 from wavetank.serve.wire import BadRequestError
 
 Ask = Callable[[ServerConnection, IncomingRequest], None]
+Tls = Callable[[], ssl.SSLContext]
+
+_TLS_HANDSHAKE = b"\x16"
 
 
 class _Client:
     """One accepted socket, and the bytes that it has not taken yet."""
 
-    def __init__(self, peer: socket.socket, selector: selectors.BaseSelector, ask: Ask) -> None:
+    def __init__(
+        self, peer: socket.socket, selector: selectors.BaseSelector, ask: Ask, tls: Tls | None
+    ) -> None:
+        self._offer = tls
+        self._tls: ssl.SSLObject | None = None
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._peer, self._selector = peer, selector
         self._unsent = bytearray()
         self._talk = ServerConnection(ask, self._send, self._flush)
@@ -40,12 +49,34 @@ class _Client:
                 self.close()
             elif not self._talk.is_closed:
                 try:
-                    self._talk.receive(data)
+                    if data := self._decrypt(data):
+                        self._talk.receive(data)
+                except ssl.SSLError:
+                    self.close()
                 except BadRequestError as error:
                     self._talk.answer(error.answer)
         self._flush()
 
+    def _decrypt(self, data: bytes) -> bytes:
+        """Return the plain bytes. The first byte of a connection tells whether it uses TLS."""
+        offer, self._offer = self._offer, None
+        if offer is not None and data.startswith(_TLS_HANDSHAKE):
+            self._tls = offer().wrap_bio(self._incoming, self._outgoing, server_side=True)
+        if self._tls is None:
+            return data
+        self._incoming.write(data)
+        data = b""
+        with suppress(ssl.SSLWantReadError):
+            while more := self._tls.read(1 << 16):
+                data += more
+        self._unsent += self._outgoing.read()
+        return data
+
     def _send(self, data: bytes) -> None:
+        if self._tls is not None:
+            with suppress(ssl.SSLError):  # the client has left
+                self._tls.write(data)
+            data = self._outgoing.read()
         self._unsent += data
         self._flush()
 
@@ -74,11 +105,12 @@ class _Client:
 class Listener:
     """An HTTP listener on a free port. ``ask`` is called with each complete request.
 
-    ``proxy``, if set, gets those that are addressed to another server.
+    ``proxy``, if set, gets those that are addressed to another server. With ``tls``, which returns
+    a context, the port also serves HTTPS.
     """
 
-    def __init__(self, ask: Ask) -> None:
-        self._handle = ask
+    def __init__(self, ask: Ask, tls: Tls | None = None) -> None:
+        self._handle, self._tls = ask, tls
         self.proxy: Ask | None = None
         self._socket = socket.create_server((HOST, 0), backlog=socket.SOMAXCONN)
         self._socket.setblocking(False)
@@ -107,7 +139,7 @@ class Listener:
     def _accept(self) -> None:
         with suppress(OSError):
             while True:
-                _Client(self._socket.accept()[0], self._selector, self._ask)
+                _Client(self._socket.accept()[0], self._selector, self._ask, self._tls)
 
     def disconnect(self) -> None:
         """Close all connections, including those that have not been accepted yet."""

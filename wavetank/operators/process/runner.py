@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +24,7 @@ class ProcessRunner:
 
     ``longest_pause`` is the longest idle time after which the operator wrote in a fault-free run.
     ``why_real_time`` says why the operator's clock is not simulated, or is "" if it is.
+    ``on_first_start`` is called with lines that say what the operator gets from its manifests.
     """
 
     def __init__(self, command: Sequence[str], waiting: Waiting) -> None:
@@ -36,6 +37,11 @@ class ProcessRunner:
             go_binary(self.command[0], os.environ)
         except UncontrollableError as error:
             self.why_real_time = str(error)
+        self.on_first_start: Callable[[Sequence[str]], None] = lambda taken: None
+
+    def _announce(self, taken: Sequence[str]) -> None:
+        announce, self.on_first_start = self.on_first_start, lambda taken: None
+        announce(taken)
 
     @property
     def name(self) -> str:
@@ -51,6 +57,7 @@ class ProcessRunner:
         simulation = ProcessSimulation if self.why_real_time else SimulatedTimeSimulation
         with watched_folder("wavetank-operator-") as home:
             tank = simulation(config, errands, fate, self.waiting, self.name, self.command, home)
+            tank.pod.on_start = self._announce
             try:
                 tank.play()
             except UncontrollableError as error:

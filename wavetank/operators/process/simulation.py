@@ -20,11 +20,13 @@ from attrs import evolve, frozen
 
 from wavetank.invariants.served.final_state import IGNORED_KINDS, final_state
 from wavetank.model.api.custom import CustomResource
+from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.lifecycle import RESTART, WAIT, format_duration
 from wavetank.operators.process.pod import OperatorPod
+from wavetank.operators.process.webhooks import OperatorWebhooks
 from wavetank.operators.simulation import (
     CONTROLLER_DELAY_S,
     CONVERGENCE_TIMEOUT_S,
@@ -130,6 +132,7 @@ class ProcessSimulation(OperatorSimulation):
         self._polled = self._deadline = monotonic()
         self.pod = OperatorPod(self, name, command, home)
         self._listener, self.process = self.pod.listener, self.pod.process
+        self._webhooks = OperatorWebhooks(self)
         self.failures.read_log = self.process.log_from
         self._began = self._operator_time()
         self.failures.clock = self._operator_time
@@ -292,6 +295,23 @@ class ProcessSimulation(OperatorSimulation):
             if self._timeouts[name] <= self._operator_time():
                 self._end(name, talk)
 
+    # -- The operator's webhooks ------------------------------------------------------------------
+
+    def admit(self, call: Call) -> Call:
+        """Return a request with the responses of the operator's webhooks."""
+        return self._webhooks.admit(call)
+
+    def _take_events(self, name: str, *, twice: bool) -> Sequence[WatchEvent]:
+        return self._webhooks.converted(name, twice=twice)
+
+    def wait_a_moment(self) -> None:
+        """Serve the operator, or await its restart, while a request waits for a webhook."""
+        if self.is_up:
+            self._deadline = max(self._deadline, monotonic() + 1)  # the caller has its own
+            self._serve()
+        else:
+            self._advance(1)
+
     # -- What counts as activity ------------------------------------------------------------------
 
     def _note_activity(self) -> None:
@@ -299,6 +319,7 @@ class ProcessSimulation(OperatorSimulation):
         self._activity += 1
 
     def _note_changes(self) -> None:
+        self.pod.update_files()
         store, known = self.session.plane.store, self._revision
         self._revision = store.revision
         if any(each.current.value.kind not in IGNORED_KINDS for each in store.events_after(known)):

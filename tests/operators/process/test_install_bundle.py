@@ -1,0 +1,177 @@
+"""An operator runs as its install bundle says: with its Pod's settings, its role and webhooks."""
+
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+pytest.importorskip("h11", reason="pip install h11")
+pytest.importorskip("trustme", reason="pip install trustme")
+
+from wavetank.cli import main
+from wavetank.model.api.objects import encode_object
+from wavetank.operators.installation import load_operator_cluster
+from wavetank.operators.manager import manager_of, operator_user
+from wavetank.operators.permissions import MissingRule, describe_missing_rules
+from wavetank.operators.plan import OperatorPlan
+from wavetank.operators.process import isolation
+from wavetank.operators.process.container import Container, added_arguments, expand
+from wavetank.operators.process.hunt import ProcessHunt
+from wavetank.operators.process.webhook_routes import own_webhooks, service_ports
+from wavetank.serve.controller_selection import with_controllers
+from wavetank.serve.fault_schedule import USER, InjectedFault
+from wavetank.serve.session import Session
+from wavetank.support.errors import BadInput
+from wavetank.support.processes import free_ports
+from wavetank.traces.trace_file import dump_trace
+
+BUNDLE = Path(__file__).with_name("shipped") / "install.yaml"
+COMMAND = [sys.executable, "-S", str(BUNDLE.with_name("manager.py"))]
+
+
+@pytest.fixture(scope="module")
+def config():
+    return load_operator_cluster([str(BUNDLE)])
+
+
+def edited(tmp_path, *replacements, **options):
+    text = BUNDLE.read_text()
+    for old, new in replacements:
+        assert old in text
+        text = text.replace(old, new)
+    (tmp_path / "install.yaml").write_text(text)
+    return load_operator_cluster([str(tmp_path / "install.yaml")], **options)
+
+
+def created(config, *faults, arguments=()):
+    """Return the cluster after a user has created the Site."""
+    hunt = ProcessHunt([*COMMAND, *arguments], with_controllers(config, "none"), patience=0.3)
+    return hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults).tank
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(isolation.why_not_isolated()), reason="its port is fixed")
+def test_the_operator_gets_its_pod_role_and_webhooks(config, tmp_path):
+    tank = created(config, InjectedFault(USER, "", 1, "away", 30))  # the user awaits the webhook
+    plane = tank.session.plane
+    data = dict(plane.object("ConfigMap", "system/home").data)
+    assert data.pop("isolated", None) == (
+        "True system 3" if tank.pod.namespaces.is_isolated else None
+    )
+    assert data == {
+        "version": "example.com/v2",
+        "image": "site:3",
+        "password": "True",
+        "pod": "200",
+        "secrets": "403",
+    }
+    assert plane.object("Site.example.com", "system/home").spec == {"create": "3", "update": "3"}
+    assert tank.permissions.missing == {
+        MissingRule(False, "system", "", "secrets", "list"),
+        MissingRule(True, "system", "example.com", "sites/finalizers", "update"),
+    }
+    assert not Path("/etc/sites").exists()
+
+    (path := tmp_path / "run.json").write_text(dump_trace(tank.session.trace()))
+    assert "Y29ycmVjdC1ob3JzZQ" not in path.read_text()
+    assert main(["replay", str(path)]) == 0
+
+
+@pytest.mark.slow
+def test_without_namespaces_paths_in_arguments_lead_to_the_volumes(tmp_path, monkeypatch):
+    monkeypatch.setattr(isolation, "why_not_isolated", lambda: "switched off")
+    monkeypatch.setenv("SITE_IMAGE", "mine")
+    (port,) = free_ports(1)
+    tank = created(edited(tmp_path, ("19443", str(port))), arguments=[f"--port={port}"])
+    data = tank.session.plane.object("ConfigMap", "system/home").data
+    assert (data["image"], data.get("isolated")) == ("mine", None)
+
+
+def test_the_manager_is_found_by_its_role(config):
+    manager = manager_of(config)
+    assert (manager.title, manager.container["name"]) == ("Deployment system/sites", "manager")
+    assert operator_user(config).name == "system:serviceaccount:system:manager"
+    assert service_ports(config) == {"system/webhook:443": 19443}
+    assert own_webhooks(config) == ["conversion of sites.example.com", "default.example.com"]
+
+
+def test_a_sample_goes_to_the_only_namespace_that_the_role_covers(config, tmp_path):
+    def namespaces(config):
+        return [o.metadata.namespace for o in config.objects if o.kind == "Site.example.com"]
+
+    assert namespaces(config) == ["system"]
+    explicit = edited(tmp_path, ("{name: home}", "{name: home, namespace: default}"))
+    assert namespaces(explicit) == ["default"]
+
+
+def test_the_user_can_choose_the_manager(tmp_path):
+    chosen = edited(tmp_path, deployment="sites/kube-rbac-proxy")
+    assert manager_of(chosen).container["name"] == "kube-rbac-proxy"
+    nothing = edited(tmp_path, deployment="none")
+    assert (manager_of(nothing), operator_user(nothing)) == (None, None)
+    with pytest.raises(BadInput, match="did you mean 'sites'"):
+        edited(tmp_path, deployment="site")
+
+
+def test_a_role_applies_without_a_deployment_and_a_deployment_without_a_role(tmp_path):
+    other = edited(tmp_path, ("serviceAccountName: manager", "serviceAccountName: other"))
+    assert manager_of(other) is None
+    assert operator_user(other).name.endswith(":manager")
+    label = ("labels: {app: sites}", "labels: {app: sites, control-plane: controller-manager}")
+    unbound = edited(tmp_path, label, ("kind: Role, name: manager", "kind: Role, name: gone"))
+    assert manager_of(unbound) is not None
+    assert operator_user(unbound) is None
+
+
+def test_a_service_of_another_workload_is_not_routed_to_the_operator(tmp_path):
+    assert own_webhooks(edited(tmp_path, ("selector: {app: sites}", "selector: {app: b}"))) == []
+
+
+def test_variables_and_files_come_from_the_cluster(config):
+    session = Session(config)
+    session.settle()
+    (pod,) = map(encode_object, session.plane.objects("Pod"))
+    issued = {"tls.crt": b"new"}
+    container = Container(session.plane, pod, manager_of(config).container, lambda: issued, bytes)
+    assert container.variables({"SITE_size": "5", "OTHER": ""}) == {
+        "SITE_size": "5",
+        "SITE_IMAGE": "site:5",
+        "SITE_PASSWORD": "correct-horse",
+        "SITE_POD": pod["metadata"]["name"],
+        "SITE_MEMORY": "128",
+    }
+    files = container.files("settings")
+    assert (files["default/size"], files["labels"].split()[0]) == (b"3", b'app="sites"')
+    assert container.files("certificates")["tls.crt"] == b"new"
+    assert not container.absent
+
+
+@pytest.mark.parametrize(
+    ("container", "command", "added"),
+    [
+        ("/manager --a=1 --b 2 --c", "bin/manager", "--a=1 --b 2 --c"),
+        ("/manager --a=1 --b 2 --c", "bin/manager -b=3 --a 0", "--c"),
+        ("/manager run --a", "bin/manager", "run --a"),
+        ("/manager run --a", "bin/manager start", "--a"),
+        ("python3 -m sites --a", "python3 main.py", "--a"),
+        ("/bin/sh -ec script", "bin/manager", ""),
+    ],
+)
+def test_the_command_replaces_the_program_and_its_own_flags_win(container, command, added):
+    program, *arguments = container.split()
+    settings = {"command": [program], "args": arguments}
+    assert added_arguments(settings, command.split()) == added.split()
+
+
+def test_references_expand_as_in_a_kubelet():
+    assert expand("$(A) $$(A) $(B) $A $$$(A)", {"A": "$(A)1"}) == "$(A)1 $(A) $(B) $A $$(A)1"
+
+
+def test_missing_rules_are_printed_as_yaml():
+    missing = [MissingRule(False, "a", "apps", "deployments", v) for v in ("patch", "get")]
+    heading, *lines = describe_missing_rules(missing)
+    assert heading.endswith("add to its role:")
+    assert yaml.safe_load("\n".join(lines)) == [
+        {"apiGroups": ["apps"], "resources": ["deployments"], "verbs": ["get", "patch"]}
+    ]

@@ -1,0 +1,69 @@
+"""What both kinds of operator hunt take from the operator's own manifests, and say about them."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING, Any
+
+from wavetank.cli.terminal import print_line
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.support.errors import BadInput
+
+if TYPE_CHECKING:
+    from wavetank.operators.permissions import MissingRule
+
+
+def add_manager_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options about the operator's Deployment and role."""
+    parser.add_argument(
+        "--deployment",
+        metavar="NAME[/CONTAINER]",
+        help="With --operator, take its settings and service account from this workload, or from "
+        "none (default: the one whose role names the custom resources)",
+    )
+    parser.add_argument(
+        "--strict-rbac",
+        action="store_true",
+        help="With --operator, fail for every missing RBAC rule, even if the operator carries on "
+        "or only OwnerReferencesPermissionEnforcement asks for it",
+    )
+
+
+def load_cluster(options: argparse.Namespace) -> KubeConfig:
+    """Load the manifests, and print whom the operator runs as. Raises ``BadInput``."""
+    from wavetank.operators.installation import load_operator_cluster
+    from wavetank.operators.manager import manager_of, operator_user
+
+    notes: list[str] = []
+    config = load_operator_cluster(
+        options.manifests, options.manifest_gates, options.deployment, notes.append
+    )
+    manager, user = manager_of(config), operator_user(config)
+    if user is None and options.strict_rbac:
+        raise BadInput("--strict-rbac needs the operator's role and its binding in the manifests")
+    if options.format != "json" and (manager or user):
+        print_line(f"the operator runs as {manager.title}" if manager else "the operator's role:")
+        account = user and "/".join(user.name.split(":")[2:])
+        rbac = f"ServiceAccount {account}" if user else "not enforced; no role is bound to it"
+        print_taken(options, (*notes, f"RBAC: {rbac}"))
+    return config
+
+
+def print_taken(options: argparse.Namespace, lines: Sequence[str]) -> None:
+    """Print what the operator gets from its manifests."""
+    for line in lines if options.format != "json" else ():
+        print_line(f"  {line}")
+
+
+def print_missing_rules(missing: Collection[MissingRule]) -> None:
+    """Print the rules that the operator's role lacks, as YAML."""
+    from wavetank.operators.permissions import describe_missing_rules
+
+    for line in describe_missing_rules(missing):
+        print_line(line)
+
+
+def missing_rules_to_json(missing: Collection[MissingRule]) -> list[dict[str, Any]]:
+    """Return the rules that the operator's role lacks, as JSON data."""
+    return [each._asdict() for each in sorted(missing)]
