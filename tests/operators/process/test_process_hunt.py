@@ -73,7 +73,9 @@ def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys)
     (trace,) = map(str, tmp_path.glob("*.json"))
     assert main(["replay", trace]) == 1
     assert "Service default/orders is missing" in capsys.readouterr().out
-    assert main(["replay", trace, "--patience", "0.15", "--operator", "--", *QUEUES, "--fixed"]) == 0
+    assert (
+        main(["replay", trace, "--patience", "0.15", "--operator", "--", *QUEUES, "--fixed"]) == 0
+    )
     assert "holds now, in 3 runs" in capsys.readouterr().out
 
 
