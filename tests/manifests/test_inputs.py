@@ -50,7 +50,9 @@ REFUSED = {
     "38_helm_template.yaml": "line 4: expected a string as the field name; if this is a template",
     "39_name_empty_string.yaml": "line 3: metadata.name: name or generateName is required",
     "40_name_bad.yaml": "line 3: metadata.name: 'UPPER case/../..': a lowercase RFC 1123",
-    "41_container_none.yaml": "line 11: spec.template.spec.containers[0].name: the field is missing",
+    "41_container_none.yaml": (
+        "line 11: spec.template.spec.containers[0].name: the field is missing"
+    ),
     "42_max_surge_and_unavailable_zero.yaml": (
         "line 6: spec.strategy.rollingUpdate.maxUnavailable: may not be 0 when `maxSurge` is 0"
     ),
