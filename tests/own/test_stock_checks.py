@@ -20,7 +20,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE
 from wavetank.worlds import layer_named, world_names
 
-PAGE = (ROOT / "docs" / "operators.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs" / "model-controllers.md").read_text(encoding="utf-8")
 
 SETTINGS = """
 apiVersion: v1
