@@ -4,8 +4,8 @@
     real_trials.py DIR new FIRST COUNT [PATTERN]      new trials, each from its own random seed
     real_trials.py DIR story NAME...                  print what happens in `seed:17` or `new:4001`
 
-Each alarm is one line of JSON. The last line has the number of runs, and their rate for each minute
-of CPU time, which includes the real programs'.
+Each alarm is one line of JSON. Its `trial` is a NAME that stays valid when the corpus changes. The
+last line has the number of runs, and their rate for each minute of CPU time, with the programs'.
 """
 
 from __future__ import annotations
@@ -90,6 +90,7 @@ def main() -> None:
             continue
         counts["runs"] += 1
         line = {"name": name, "subject": trial.subject, "real": trial.components}
+        whole = {"trial": trial.to_json()}
         try:
             run = play(trial, checker, release)
         except LacksFeature as error:
@@ -97,7 +98,7 @@ def main() -> None:
             continue
         except CannotJudge as error:
             counts["undecided"] += 1
-            print(json.dumps(line | {"undecided": str(error)}), flush=True)
+            print(json.dumps(line | {"undecided": str(error)} | whole), flush=True)
             continue
         if options.mode == "story":
             print(trial.to_json(), *story(run), sep="\n")
@@ -106,7 +107,8 @@ def main() -> None:
             bug = known_bug_of(run)
             counts["known bugs" if bug else "alarms"] += 1
             found = {"invariant": run.findings[0].invariant.name} | ({"bug": bug} if bug else {})
-            print(json.dumps(line | found | {"evidence": run.findings[0].evidence}), flush=True)
+            evidence = {"evidence": run.findings[0].evidence}
+            print(json.dumps(line | found | evidence | whole), flush=True)
     seconds = sum(os.times()[:4]) - began
     rate = {"cpu_seconds": round(seconds), "per_cpu_minute": round(60 * counts["runs"] / seconds)}
     print(json.dumps({"release": release.version, **counts, **rate}))
