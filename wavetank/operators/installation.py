@@ -137,9 +137,10 @@ def _watched_namespace(manager: Manager, objects: Sequence[Any]) -> str:
 
 
 def _in_namespace(manifests: Manifests, namespace: str) -> Iterator[Any]:
-    for obj, place in zip(manifests.objects, manifests.places, strict=True):
-        is_unset = obj.metadata.namespace == "default" and place.tree is not None
-        if is_unset and not place.tree.plain()["metadata"].get("namespace"):
+    objects: Sequence[Any] = manifests.objects
+    for obj, place in zip(objects, manifests.places, strict=True):
+        tree = place.tree if obj.metadata.namespace == "default" else None
+        if tree is not None and not tree.plain()["metadata"].get("namespace"):
             yield evolve(obj, metadata=evolve(obj.metadata, namespace=namespace))
         else:
             yield obj

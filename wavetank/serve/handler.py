@@ -180,7 +180,7 @@ def handle_request(
             access = access_of(request.method, path, query)
             if forbidden := denial(policy_of(session.plane), user, access):
                 return _from_model_response(forbidden)
-            creating = evolve(access, verb="create")  # also for the GET that opens a WebSocket
+            creating = access._replace(verb="create")  # also for the GET that opens a WebSocket
             is_stream = access.resource in ("pods/exec", "pods/attach", "pods/portforward")
             if is_stream and (forbidden := denial(policy_of(session.plane), user, creating)):
                 return _from_model_response(forbidden)

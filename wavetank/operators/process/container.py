@@ -36,8 +36,8 @@ def added_arguments(container: Mapping[str, Any], command: Sequence[str]) -> lis
 
     Flags that the command has are left out, as is a script or a subcommand if it names its own.
     """
-    program, *words = (*(container.get("command") or ("",)), *container.get("args", ()))
-    program = PurePosixPath(program).name
+    words: list[str] = [*(container.get("command") or [""]), *container.get("args", ())]
+    program = PurePosixPath(words.pop(0)).name
     if _SHELL.fullmatch(program) and words[:1] and re.fullmatch("-[a-z]*c[a-z]*", words[0]):
         return []
     if _INTERPRETER.fullmatch(program):
@@ -108,7 +108,7 @@ class Container:
     def files(self, volume_name: str) -> Files:
         """Return the files of a volume. Volumes that no API object fills are empty."""
         volumes = (v for v in self._pod["spec"].get("volumes", ()) if v["name"] == volume_name)
-        volume = next(volumes, {})
+        volume: dict[str, Any] = next(volumes, {})
         files: Files = {}
         for source in volume.get("projected", {}).get("sources") or (volume,):
             if "secret" in source:

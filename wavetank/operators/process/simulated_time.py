@@ -262,10 +262,14 @@ class SimulatedTimeSimulation(ProcessSimulation):
                 self.is_hurried |= self._polls > MAX_WAKE_UPS
             elif self._polls <= MAX_THOROUGH and not self.waiting.is_on_schedule:
                 self._punctual_at = now
-        for seen in self.session.seen if self.fate.is_over else ():
+        if self.fate.is_over:
+            self._note_late_creations()
+
+    def _note_late_creations(self) -> None:
+        for seen in self.session.seen:
             if isinstance(seen, ApiEvent) and seen.verb == "created" and seen.uid in self.made:
                 stem = _SUFFIX.sub("", object_name(seen.obj))
-                self._late_creations.setdefault(stem, []).append(now)
+                self._late_creations.setdefault(stem, []).append(self.agenda.now)
 
     def _may_fail(self, request: IncomingRequest) -> bool:
         return not self._is_electing and super()._may_fail(request)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.carried import items_of, within
+from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission.behaviour import behaviour_in
@@ -25,7 +26,7 @@ def real_webhooks(config: KubeConfig) -> Iterator[tuple[str, Rest]]:
             for _, hook in items_of(obj.rest, "webhooks"):
                 if not behaviour_in(obj.metadata.annotations, hook["name"]):
                     yield hook["name"], hook
-        elif obj.kind == "CustomResourceDefinition" and has_real_webhook(obj):
+        elif isinstance(obj, CustomResourceDefinition) and has_real_webhook(obj):
             hook = within(obj.spec.rest, "conversion", "webhook")
             yield f"conversion of {obj.metadata.name}", hook
 
@@ -65,7 +66,7 @@ def _selects(service: dict[str, Any], manager: Manager | None) -> bool:
         return bool(selector)
     labels = manager.template.get("metadata", {}).get("labels", {})
     is_near = service["metadata"]["namespace"] == manager.namespace
-    return is_near and selector.items() <= labels.items()
+    return bool(is_near and selector.items() <= labels.items())
 
 
 def _number(port: int | str, manager: Manager | None) -> int:
