@@ -209,7 +209,11 @@ def _user_of_claim(plane: ControlPlane, key: str) -> str:
     return ""
 
 
-@ghost("served", start=lambda plane: FrozenMap(), sees=(ApiEvent,))
+def _no_claims(plane: ControlPlane) -> FrozenMap[str, str]:
+    return FrozenMap()
+
+
+@ghost("served", start=_no_claims, sees=(ApiEvent,))
 def claims_deleted_in_use(
     users: FrozenMap[str, str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> FrozenMap[str, str]:

@@ -1,4 +1,4 @@
-"""The cluster of one operator run: applies request faults, keeps the records, and judges the end.
+"""The cluster of one operator run: handles requests with their faults, and checks the invariants.
 
 It is a :class:`Session`, as in ``wavetank serve``, so every run is a trace. It has no connections
 and schedules nothing, so it serves an operator on simulated time and one in a real process alike.
@@ -17,41 +17,25 @@ from wavetank.invariants.served.final_state import (
     IGNORED_KINDS,
     Entries,
     final_state,
-    lasting_status,
-    object_name,
 )
 from wavetank.invariants.served.operators import (
-    CreatedByUid,
-    record_creation,
     summarize_operator_objects,
 )
-from wavetank.model.api.custom import CustomResource
-from wavetank.model.api.json_text import json_text
-from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.rows import Kind
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.failures import HealNode
-from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR, USER, LeaveAlone
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.work import Restart
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
-from wavetank.operators.failures import Failures
 from wavetank.operators.mock_calls import MockCalls
 from wavetank.operators.permissions import Permissions
+from wavetank.operators.records import RunRecords
 from wavetank.operators.request_text import (
-    changed_fields,
-    describe_changes,
     describe_error,
     describe_missing,
     describe_target,
     describe_unanswered,
-    describe_write,
-    is_bookkeeping,
-    is_kopf_state,
 )
 from wavetank.operators.user_operations import MERGE_PATCH, UserOperation
 from wavetank.runs.run import Run
@@ -80,9 +64,6 @@ from wavetank.traces.trace import Trace
 BUILTIN_INVARIANTS_PREFIX = "wavetank.invariants."
 """Module prefix of the built-in invariants."""
 
-MIN_HEARTBEAT_INTERVAL_S = 0.9
-"""Status updates of one object that are this far apart come from a timer, not from a hot loop."""
-
 REJECTED_REQUEST = "operator_requests_eventually_succeed"
 WRONG_END = (
     REJECTED_REQUEST,
@@ -101,26 +82,9 @@ def _with_spare_servers(config: Same[Any]) -> Any:
     return with_faults(config.it, spare=len(SPARE_SERVER_LAGS))
 
 
-class OperatorCluster:
+class OperatorCluster(RunRecords):
     """The cluster side of one operator run.
 
-    ``clock`` returns the seconds since the start of the run. The operator has converged if it has
-    not written in the last ``quiet_period`` seconds of the run.
-
-    - ``session``: the simulated cluster.
-    - ``log``: every request with its response code, and every watch delivery.
-    - ``story``: timestamped events for the report.
-    - ``made``: the objects that the operator has created.
-    - ``created``: the same objects as they were created, without Events and Leases.
-    - ``changed``: the names of other objects that it has updated.
-    - ``writes``: the times of its effective writes, except periodic status updates.
-    - ``last_effect``: the time of its last write for a resource that was more than a finalizer or
-      kopf's bookkeeping, or None.
-    - ``failures``: its rejected requests and the errors in its log.
-    - ``rejected``: the user operations that the API server rejected, with its status and message.
-    - ``errors``: the exceptions that it logged.
-    - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
-      attempt.
     - ``is_cut_short``: whether the run was stopped before its end, which then cannot be compared.
     - ``state_before_rest``: the objects at the time when the faults stopped.
     - ``fresh``: what a run from a fresh start requires of this one, as JSON, or "".
@@ -130,42 +94,19 @@ class OperatorCluster:
     def __init__(
         self, config: Any, fate: FaultSchedule, clock: Callable[[], float], quiet_period: float
     ) -> None:
-        self.fate, self.clock, self.quiet_period = fate, clock, quiet_period
-        self.session = Session(_with_spare_servers(Same(config)))
+        super().__init__(Session(_with_spare_servers(Same(config))), config, clock, quiet_period)
         self.session.alter = lambda call: self.admit(self._altered(call))
-        self.config, self.permissions = config, Permissions(config)
+        self.fate, self.permissions = fate, Permissions(config)
         self.mocks = MockCalls(self)
-        self.log: list[str] = []
-        self.story: list[tuple[float, str]] = []
-        self.made: CreatedByUid = FrozenMap()
-        self.created: list[Any] = []
-        self.changed: set[str] = set()
-        self.failures = Failures(clock)
-        self.rejected: dict[UserOperation, tuple[int, str]] = {}
         self.fresh = ""
-        self.writes: list[float] = []
-        self.last_effect: float | None = None
-        self.errors: list[str] = []
-        self.refused: dict[str, float] = {}
         self.is_cut_short = False
         self.state_before_rest: Entries = []
         self.selected: Collection[str] | None = None
-        self._ended: float | None = None
-        self._not_found: dict[str, float] = {}
-        self._needs: dict[str, str] = {}
-        self._existed: set[str] = set()
-        self._updated: dict[str, float] = {}
-        self._known: tuple[Any, dict[str, Kind]] | None = None
         self._odd: InjectedFault | None = None
         self._server = self._cache_server = ""
         self._frozen_by: InjectedFault | None = None
-        self._deleted: dict[str, str] = {}
-        self._statuses: set[str] = set()
-        self._operations = self._made_at_start = 0
-        self.is_blocked_from_start = False
         self.session.settle()
         self._revision_seen = self.session.plane.store.revision
-        self._starts_with_resource = any(isinstance(o, CustomResource) for o in config.objects)
 
     # -- The operator's requests ------------------------------------------------------------------
 
@@ -276,95 +217,7 @@ class OperatorCluster:
         self.tell(f"  ! {fault.said}")
         return fault
 
-    def _record_writes(self) -> str:
-        """Record the effects of the last request. Return a description of what it updated."""
-        now, description = self.clock(), ""
-        for event in self.session.seen:
-            if not isinstance(event, ApiEvent) or event.by != OPERATOR:
-                continue
-            self.made = record_creation(self.made, event)
-            if event.kind in IGNORED_KINDS:
-                continue
-            is_heartbeat, is_effect, is_progress = False, True, True
-            self.created += [event.obj] if event.verb == "created" else []
-            self._existed.add(object_name(event.obj))
-            if event.verb == "deleted" and is_deleting(event.before):
-                is_effect = False
-                if event.before.metadata.finalizers:
-                    description = "the last finalizer is removed"
-            elif event.verb == "updated":
-                changes = changed_fields(event.before, event.obj)
-                is_progress = not is_bookkeeping(changes)
-                is_effect = not is_bookkeeping(
-                    [c for c in changes if c[0] != "metadata.finalizers"]
-                )
-                description = describe_changes(event.kind, changes)
-                is_status = all(
-                    p.startswith("status.") and not is_kopf_state(p) for p, *_ in changes
-                )
-                if is_status:
-                    last, self._updated[event.uid] = self._updated.get(event.uid, now), now
-                    is_heartbeat = now - last >= MIN_HEARTBEAT_INTERVAL_S
-                    is_progress = self._is_new_status(event.obj)
-                elif event.uid not in self.made and not event.obj.metadata.generate_name:
-                    self.changed.add(object_name(event.obj))
-            if is_progress:
-                self.failures.note_change()
-            if is_effect and (self._operations or self._starts_with_resource):
-                self.last_effect = now
-            if not is_heartbeat:
-                self.writes.append(now)
-        return description
-
-    def _is_new_status(self, obj: Any) -> bool:
-        """Return whether an object has never had this status, apart from times and numbers."""
-        status = lasting_status(encode_object(obj).get("status"), self.session.now)
-        key = obj.metadata.uid + "".join(each for each in json_text(status) if not each.isdigit())
-        is_new = key not in self._statuses
-        self._statuses.add(key)
-        return is_new
-
-    def _rows(self) -> dict[str, Kind]:
-        definitions = self.session.definitions()
-        if self._known is None or self._known[0] != definitions:
-            self._known = definitions, {row.plural: row for row in served_kinds(definitions)}
-        return self._known[1]
-
-    def _note(
-        self,
-        request: IncomingRequest,
-        answer: ServerResponse | WatchStream,
-        fault: InjectedFault | None,
-        changes: str,
-    ) -> None:
-        body = request.body.decode("utf-8", "replace")
-        code = answer.code if isinstance(answer, ServerResponse) else "watch"
-        self.log.append(f"{self.clock():.3f} {request.method} {request.target} {body} -> {code}")
-        description = describe_write(request, code, self._rows()) if isinstance(code, int) else None
-        if description is not None and (fault or not description.startswith("creates Event ")):
-            self.tell(f"the operator {description}{f': {changes}' if changes else ''}")
-        if fault is not None:
-            self.tell(
-                f"  ! {fault.sentence() if description is None else f'this request {fault.said}'}"
-            )
-
-    # -- Other events -----------------------------------------------------------------------------
-
-    def tell(self, words: str) -> None:
-        """Add a timestamped event to the report."""
-        self.story.append((self.clock(), words))
-
-    def note_error(self, error: str) -> None:
-        """Record an exception of the operator."""
-        self.errors.append(error)
-        self.tell(f"the operator raises {error}")
-
-    def note_refusal(self, attempt: str) -> None:
-        """Record that the operator was kept from reaching something: ``connect to db:5432``."""
-        if attempt not in self.refused:
-            self.tell(f"the operator tries to {attempt}, which is blocked")
-        self.refused[attempt] = self.clock()
-        self.is_blocked_from_start |= not (self._operations or self._starts_with_resource)
+    # -- User operations --------------------------------------------------------------------------
 
     def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
         """Send a user's request. Return whether it conflicts, so that the user must try again."""
@@ -417,64 +270,6 @@ class OperatorCluster:
     @property
     def _is_disturbed(self) -> bool:
         return bool(self.fate.struck)
-
-    def _is_recent(self, when: float) -> bool:
-        return when > (self.clock() if self._ended is None else self._ended) - self.quiet_period
-
-    @property
-    def recent_writes(self) -> int:
-        """The number of writes in the last quiet period; 0 if the operator has converged."""
-        return sum(map(self._is_recent, self.writes))
-
-    @property
-    def is_blocked(self) -> bool:
-        """Whether the operator was still trying to reach something else when the run ended."""
-        return any(map(self._is_recent, self.refused.values()))
-
-    def _stored_names(self) -> set[str]:
-        return {object_name(kv.value) for kv in self.session.plane.store.keys.values()}
-
-    @property
-    def never_found(self) -> tuple[str, ...]:
-        """The objects for which the operator got HTTP 404, and that did not exist at any time."""
-        existed = self._existed | self._stored_names()
-        return tuple(name for name in self._not_found if name not in existed)
-
-    @property
-    def awaited(self) -> tuple[str, ...]:
-        """Those of ``never_found`` that the operator was retrying, to no effect, at the end."""
-        failures = self.failures
-        stuck = [each for each in failures.rejections.values() if failures.is_stuck_on(each)]
-        if names := [
-            name
-            for name in self.never_found
-            if any(self._needs[name] == each.target for each in stuck)
-        ]:
-            return tuple(names)
-        if not self.recent_writes or (
-            self.last_effect is not None and self._is_recent(self.last_effect)
-        ):
-            return ()
-        return tuple(name for name in self.never_found if self._is_recent(self._not_found[name]))
-
-    @property
-    def has_rejections(self) -> bool:
-        """Whether a user operation or a write was rejected, which explains an idle operator."""
-        rejections = self.failures.rejections.values()
-        return bool(self.rejected) or any(each.is_permanent for each in rejections)
-
-    @property
-    def children(self) -> list[Any]:
-        """The existing objects that the operator has created since there is a resource."""
-        plane, created = self.session.plane, self.created[self._made_at_start :]
-        stored = (plane.stored_object(each.kind, key_of(each)) for each in created)
-        return list({key_of(o) + o.kind: o for o in stored if o is not None}.values())
-
-    @property
-    def undone_deletions(self) -> set[str]:
-        """The requests with which the operator deleted an object that exists again."""
-        stored = self._stored_names()
-        return {shape for shape, name in self._deleted.items() if name in stored or "/" not in name}
 
     def final_state(self, also: Collection[str] | None = None) -> Entries:
         """Return the custom resources, the operator's objects, and those named in ``also``.

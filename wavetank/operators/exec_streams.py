@@ -150,13 +150,14 @@ class _WebSocket(_Stream):
     """Each message starts with the number of its channel."""
 
     def begin(self) -> None:
-        from wsproto import Connection, ConnectionType
+        from wsproto.connection import Connection, ConnectionType
 
         self._frames, self._message = Connection(ConnectionType.SERVER), b""
         self._take_input()
 
     def receive(self, data: bytes) -> None:
-        from wsproto import ConnectionState, events
+        from wsproto import events
+        from wsproto.connection import ConnectionState
 
         self._frames.receive_data(data)
         for event in self._frames.events():

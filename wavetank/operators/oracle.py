@@ -61,7 +61,7 @@ class _Reference:
 
 
 class Oracle:
-    """Judges the runs of one operator in the cluster ``config``."""
+    """Judges the runs of one operator in the cluster ``config``. ``first`` is its first run."""
 
     def __init__(self, run: RunPlan, config: Any) -> None:
         self._run, self._config = run, config
@@ -69,14 +69,14 @@ class Oracle:
         padding = ConfigMap(ObjectMeta("wavetank-padding", "kube-system"))
         self._shifted = evolve(config, objects=(*config.objects, padding))
         self._references: dict[tuple[UserOperation, ...], _Reference] = {}
-        self._first: OperatorRun | None = None
+        self.first: OperatorRun | None = None
 
     def fault_free(self, plan: OperatorPlan) -> OperatorRun:
         """Return the judged fault-free run of the plan's user operations, cached."""
         if plan.errands not in self._references:
             plan = evolve(plan, oddities=())
             outcome = self._run(plan, self._config)
-            self._first = self._first or outcome
+            self.first = self.first or outcome
             # A status field that still changes while nothing happens is a counter or a sample.
             end = generalize_status(outcome.tank.final_state(), outcome.tank.state_before_rest)
             self._references[plan.errands] = _Reference(outcome, end, self._widen(plan, end))
@@ -92,7 +92,7 @@ class Oracle:
 
     @property
     def _does_without(self) -> bool:
-        first = self._first
+        first = self.first
         if first is None or not _is_cut_off(first) or first.tank.recent_writes:
             return False
         resources = custom_resources_in(first.tank.session.plane)
@@ -208,7 +208,7 @@ class Oracle:
         reference = self._references[plan.errands]
         found = outcome.tank.final_state({name for name, _ in reference.expected})
         # The status of a resource that never works is from some moment of its start.
-        is_unfinished = bool(self.doubts(calm) or (self._first and self.complaints(self._first)))
+        is_unfinished = bool(self.doubts(calm) or (self.first and self.complaints(self.first)))
         while True:
             expected = _without_status(reference.expected) if is_unfinished else reference.expected
             is_met = not any(describe_final_differences(expected, found))

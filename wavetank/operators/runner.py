@@ -19,6 +19,7 @@ from attrs import frozen
 
 from wavetank.operators.fork_server import ForkServer
 from wavetank.operators.interface import OperatorRun as OperatorRun
+from wavetank.operators.interface import OperatorRunner
 from wavetank.operators.mock_calls import addressed
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.simulation import OperatorSimulation
@@ -62,6 +63,11 @@ class PythonRunner:
     ) -> OperatorRun:
         """Run the operator to the end."""
         return run_operator(self.program, config, errands, fate, self.patience)
+
+
+def runner_of(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
+    """Return the runner of a Python operator, or the given runner."""
+    return PythonRunner(program) if isinstance(program, OperatorProgram) else program
 
 
 def run_operator(

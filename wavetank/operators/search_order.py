@@ -6,12 +6,13 @@ damage: deleting a resource erases a failed creation.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from itertools import count, islice
 
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan
+from wavetank.operators.screening import Screening
 from wavetank.operators.user_operations import GeneratedUser, Operations, Scenario, User
 from wavetank.serve.fault_schedule import (
     HISTORY,
@@ -45,20 +46,16 @@ def aimed_stale_reads(tank: OperatorCluster) -> Iterator[InjectedFault]:
 
 
 class SearchOrder:
-    """The runs of one hunt. ``is_usable`` decides whether user operations can test anything.
+    """The runs of one hunt. ``screening`` decides whether user operations can test anything.
 
     - ``scenarios``: all scenarios, as far as they are known.
     - ``single_faults``: the faults to try in each scenario that has run without faults.
     """
 
     def __init__(
-        self,
-        user: User,
-        oracle: Oracle,
-        without: Collection[str],
-        is_usable: Callable[[OperatorPlan], bool],
+        self, user: User, oracle: Oracle, without: Collection[str], screening: Screening
     ) -> None:
-        self._user, self._oracle, self._without, self._is_usable = user, oracle, without, is_usable
+        self._user, self._oracle, self._without, self._screening = user, oracle, without, screening
         self.scenarios = list(user.scenarios())
         self.single_faults: dict[Operations, list[InjectedFault]] = {}
 
@@ -99,7 +96,7 @@ class SearchOrder:
     def _fault_free(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:
         """Yield a scenario without faults, then with the stale read that is most likely to harm."""
         plan = OperatorPlan(seed, scenario.operations)
-        if self._is_usable(plan):
+        if self._screening.is_usable(plan, is_scenario=True):
             yield plan, ()
             yield from ((plan, (each,)) for each in self._urgent(plan))
 
@@ -122,7 +119,7 @@ class SearchOrder:
         skipped = 0
         for number in count(seed * 100_000):
             plan = OperatorPlan(number, self._user.random_operations(number))
-            is_usable = self._is_usable(plan)
+            is_usable = self._screening.is_usable(plan, is_scenario=False)
             if is_usable and plan.errands not in seen:
                 seen.add(plan.errands)
                 yield plan, ()

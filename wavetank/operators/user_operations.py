@@ -275,7 +275,7 @@ def _namespace_deletion(
     home = next((r.metadata.namespace for r in reversed(resources) if r.metadata.namespace), "")
     if not home:
         return ()
-    inside = [each for each in config.objects if each.metadata.namespace == home]
+    inside: list[Any] = [each for each in config.objects if each.metadata.namespace == home]
     if home not in SYSTEM_NAMESPACES and not any(o.kind in _OPERATOR_KINDS for o in inside):
         created = (_creation(each, config) for each in resources)
         return (*created, _deletion(Namespace(ObjectMeta(home, "")), config))

@@ -62,7 +62,8 @@ def connect_to(scheduler: Scheduler, address: Any) -> Connection:
         require_cluster_address(*(address[:2] if isinstance(address, tuple) else (address, None)))
     except OSError:
         if scheduler.has_mocks and isinstance(address, tuple):
-            return scheduler.connect((_host_names.get(address[0], address[0]), int(address[1])))
+            host = str(address[0])
+            return scheduler.connect((_host_names.get(host, host), int(address[1])))
         scheduler.report_refusal(f"connect to {_format_address(address)}")
         raise
     return scheduler.connect()

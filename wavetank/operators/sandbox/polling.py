@@ -55,6 +55,7 @@ def install_polling(scheduler: Scheduler) -> None:
     def simulated_select(
         readers: Iterable[Any], writers: Iterable[Any], _: Any, timeout: float | None = None
     ) -> tuple[list[Any], ...]:
+        groups: tuple[tuple[list[Any], int], ...]
         groups = ((list(readers), select.POLLIN), (list(writers), select.POLLOUT), ([], 0))
 
         def ready() -> tuple[list[Any], ...]:
