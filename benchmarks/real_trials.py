@@ -16,6 +16,7 @@ import os
 import re
 from collections import Counter
 from collections.abc import Iterator
+from pathlib import Path
 from random import Random
 
 from wavetank.generation.devices import REAL_SUBJECTS
@@ -71,6 +72,7 @@ def main() -> None:
     parser.add_argument("mode", choices=("seeds", "new", "story"))
     parser.add_argument("words", nargs="*")
     parser.add_argument("--part", default="0/1")
+    parser.add_argument("--stories", type=Path, help="folder for the story of each alarm")
     options = parser.parse_args()
     release, checker, words = find_release(options.folder), real_checker(KUBE), options.words
     if options.mode == "seeds":
@@ -108,6 +110,9 @@ def main() -> None:
             counts["known bugs" if bug else "alarms"] += 1
             found = {"invariant": run.findings[0].invariant.name} | ({"bug": bug} if bug else {})
             evidence = {"evidence": run.findings[0].evidence}
+            if options.stories and options.mode != "story":
+                options.stories.mkdir(parents=True, exist_ok=True)
+                (options.stories / f"{name}.txt").write_text("\n".join(story(run)) + "\n")
             print(json.dumps(line | found | evidence | whole), flush=True)
     seconds = sum(os.times()[:4]) - began
     rate = {"cpu_seconds": round(seconds), "per_cpu_minute": round(60 * counts["runs"] / seconds)}
