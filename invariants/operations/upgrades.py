@@ -121,7 +121,7 @@ def upgrade_deletes_no_referenced_object(
             users = [
                 f"{obj.kind} {key_of(obj)}"
                 for obj in stored
-                if not is_deleting(obj) and controller_of(obj) is None and _uses(obj, gone)
+                if not is_deleting(obj) and controller_of(obj) is None and refers_to(obj, gone)
             ]
             if users:
                 more = f" and {len(users) - 3:,} more" if len(users) > 3 else ""
@@ -129,7 +129,8 @@ def upgrade_deletes_no_referenced_object(
                 yield f"{gone.kind} {key_of(gone)} is deleted while in use by {names}"
 
 
-def _uses(obj: Any, other: Any) -> bool:
+def refers_to(obj: Any, other: Any) -> bool:
+    """Return whether ``obj`` needs ``other``."""
     name, space = other.metadata.name, other.metadata.namespace
     if other.kind == "Namespace":
         return obj.metadata.namespace == name and obj.kind in (*_POD_OWNERS, "Service")

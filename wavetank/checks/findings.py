@@ -9,6 +9,8 @@ from attrs import field, frozen
 
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType, finding_type
+from wavetank.checks.fixes.edits import Edit
+from wavetank.checks.operations import OperationKind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
@@ -63,6 +65,22 @@ class Remedy(Enum):
     SURGE = "set maxSurge"
     ROLLING_UPDATE = "use strategy RollingUpdate"
     PRE_STOP = "add a preStop sleep"
+    BUDGET = "add a PodDisruptionBudget"
+    MIN_REPLICAS = "raise an autoscaler's minReplicas"
+    RAISE_QUOTA = "raise a quota, since no strategy helps"
+
+
+@frozen
+class Fix:
+    """A candidate suggestion: its ``text``, and its ``edits`` if it is mechanical.
+
+    ``cause`` is added to the story if the fix is chosen.
+    """
+
+    text: str
+    edits: tuple[Edit, ...] = ()
+    remedies: tuple[Remedy, ...] = ()
+    cause: str = ""
 
 
 def _name_of(kind: FindingType | str) -> str:
@@ -94,6 +112,10 @@ class ManifestFinding:
     - ``mentions``: kind and key of the other objects involved, such as the workload of a Service.
     - ``reasons``: the causes that a simulation observed.
     - ``remedies``: what the suggestion advises.
+    - ``operation``: the type of routine operation that found it.
+    - ``fixes``: candidate suggestions, best first, which are tried before one is printed.
+    - ``verified``: the edits with which a repeated check no longer had this finding.
+    - ``is_conditional``: it depends on a fact that the input does not give, such as Helm's version.
     """
 
     name: str = field(converter=_name_of)
@@ -113,6 +135,16 @@ class ManifestFinding:
     mentions: tuple[str, ...] = field(default=(), kw_only=True)
     reasons: frozenset[Reason] = field(default=frozenset(), kw_only=True)
     remedies: tuple[Remedy, ...] = field(default=(), kw_only=True)
+    operation: OperationKind | None = field(default=None, kw_only=True)
+    fixes: tuple[Fix, ...] = field(default=(), kw_only=True, repr=False)
+    verified: tuple[Edit, ...] = field(default=(), kw_only=True)
+    is_conditional: bool = field(default=False, kw_only=True)
+
+    @property
+    def verification(self) -> tuple[str, ...]:
+        """A line that says how the fix was verified, or () if it was not."""
+        edits = " and ".join(dict.fromkeys(map(str, self.verified)))
+        return (f"verified: checked again after {edits}, and the finding is gone",) * bool(edits)
 
     def is_a(self, *kinds: FindingType) -> bool:
         """Return whether it is of one of these types."""

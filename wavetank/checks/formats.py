@@ -85,7 +85,7 @@ def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
     for each in sorted(findings, key=lambda finding: finding.weight.rank):
         yield ReportEntry(
             each.name,
-            (*each.story, f"fix: {each.suggestion}", *each.happened),
+            (*each.story, f"fix: {each.suggestion}", *each.verification, *each.happened),
             each.weight,
             index.locate(each),
             index.subject_name(each),

@@ -177,6 +177,8 @@ def _word_routine(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
             fix = "add a readinessProbe and a preStop sleep"
         else:
             fix = "add a readinessProbe"
+    elif all(note.remedy and note.remedy not in each.remedies for each in findings):
+        fix = findings[0].suggestion  # the manifests already have what the short form advises
     return _Wording(note.problem, fix, {"": sorted(by_name)})
 
 
@@ -207,7 +209,10 @@ def _word_one_pod(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
     if all(Remedy.SURGE in each for each in advice):
         return _Wording(problem, "set maxSurge: 1, if two pods can run at once", names)
     strategy = " with RollingUpdate" * any(Remedy.ROLLING_UPDATE in each for each in advice)
-    return _Wording(problem, f"run 2 replicas{strategy}, if stateless", names)
+    scaled = [Remedy.MIN_REPLICAS in each for each in advice]
+    fix = "run 2 replicas" + " (minReplicas, where autoscaled)" * any(scaled)
+    fix = "set the autoscaler's minimum to 2" if all(scaled) else fix
+    return _Wording(problem, f"{fix}{strategy}, if stateless", names)
 
 
 def _statements(wording: _Wording, total: int) -> Iterator[str]:

@@ -12,7 +12,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rejected_pods import WITHIN_LIMITS, explain_rejection
 from wavetank.checks.routine_operations import OperationFailure
@@ -83,7 +83,7 @@ class _Wording:
 WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     (OperationKind.DRAIN, "service_keeps_ready_pod_during_operations"): _Wording(
         DRAIN_OUTAGE,
-        f"run at least 2 replicas, and {ADD_BUDGET}",
+        "keep the Service's pods on several nodes, under a PodDisruptionBudget that spares one",
         Severity.WARNING,
     ),
     (OperationKind.ROLLOUT, "service_keeps_ready_pod_during_operations"): _Wording(
@@ -118,7 +118,7 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     ),
     (OperationKind.ZONE, "service_keeps_ready_pod_during_operations"): _Wording(
         ZONE_OUTAGE,
-        "run at least 2 replicas, with topologySpreadConstraints over topology.kubernetes.io/zone",
+        "keep the Service's pods in several zones",
         Severity.WARNING,
     ),
     (OperationKind.ZONE, "workload_reaches_desired_ready_pods"): _Wording(
@@ -298,7 +298,7 @@ def _adapt_to_evidence(outcome: OperationFailure, words: _Wording) -> _Wording:
     allow = allow_unavailable(outcome.owner and getattr(outcome.owner.spec, "replicas", 0))
     if Reason.QUOTA in reasons:
         more = f", or {allow}" if outcome.plan.kind is OperationKind.ROLLOUT else ""
-        if any(getattr(facts_of(e).details, "kind", "") == "ReplicaSet" for e in outcome.evidence):
+        if _lacks_replica_sets(outcome):
             more = ": a Deployment needs revisionHistoryLimit + 2 ReplicaSets"
         return _Wording(
             QUOTA_REJECTS if is_at_rest else words.type, f"raise the quota{more}", words.weight
@@ -310,6 +310,10 @@ def _adapt_to_evidence(outcome: OperationFailure, words: _Wording) -> _Wording:
     if words.type == ROLLOUT_STUCK:
         return evolve(words, suggestion=f"{allow}, or {words.suggestion}")
     return words
+
+
+def _lacks_replica_sets(outcome: OperationFailure) -> bool:
+    return any(getattr(facts_of(e).details, "kind", "") == "ReplicaSet" for e in outcome.evidence)
 
 
 def _finding_of(outcome: OperationFailure) -> ManifestFinding:
@@ -331,6 +335,8 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
         blames=_blamed_fields(outcome),
         mentions=() if outcome.owner is None else (kind_and_key_of(outcome.owner),),
         reasons=reasons_in(outcome.evidence),
+        operation=outcome.plan.kind,
+        remedies=(Remedy.RAISE_QUOTA,) * _lacks_replica_sets(outcome),
     )
     if words.type != PODS_REJECTED:
         return finding

@@ -136,6 +136,7 @@ class _OperationRunner:
     builtin_only: bool = False
     jobs: int = 1
     all_traces: bool = True
+    kinds: Container[OperationKind] = tuple(OperationKind)
     layer: Model[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
     outcomes: dict[tuple[OperationKind, str, str], OperationFailure] = field(factory=dict)
     tried: list[RoutineOperation] = field(factory=list)
@@ -173,7 +174,7 @@ class _OperationRunner:
         rounds = MAX_WARM_UP_ROUNDS if run.calm is None or run.findings else run.calm.rounds
         base = Run(self.layer, evolve(config, warm_up=rounds), checker)
         self.is_at_rest = True
-        self.of_plans(base, tuple(plan_operations(base.world)), part)
+        self.of_plans(base, [e for e in plan_operations(base.world) if e.kind in self.kinds], part)
 
     def of_plans(
         self,
@@ -328,21 +329,23 @@ def simulate_operations(
     builtin_only: bool = False,
     jobs: int = 1,
     all_traces: bool = True,
+    kinds: Container[OperationKind] = tuple(OperationKind),
 ) -> OperationsResult:
     """Simulate all operations, for at most ``seconds`` (None for no limit).
 
     ``alone``: trials in small clusters of their own. ``parts``: the partitions to simulate instead
     of a cluster that is too large. ``builtin_only`` leaves out the user's own invariants.
     ``jobs``: the number of processes. Without ``all_traces``, the trace of an outage after a drain
-    or a loss, which is never an error, is not shrunk and has no digests.
+    or a loss, which is never an error, is not shrunk and has no digests. ``kinds``: the only types
+    of operation to simulate.
     """
-    day = _OperationRunner(on_progress, builtin_only, jobs, all_traces)
+    day = _OperationRunner(on_progress, builtin_only, jobs, all_traces, kinds)
     with time_limit(seconds) as end, hang_watchdog():
         for part in parts:
             day.of_cluster(part.config, part)
         if not parts:
             day.of_cluster(config)
-        for trial in alone if day.is_at_rest else ():
+        for trial in (each for each in alone if each.plan.kind in kinds) if day.is_at_rest else ():
             base = Run(
                 day.layer,
                 evolve(trial.config, max_user_operations=1),

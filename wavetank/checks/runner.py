@@ -39,6 +39,7 @@ from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.checks.upgrade.plan import Upgrade, plan_upgrade, with_surroundings
+from wavetank.checks.upgrade.releases import plan_releases
 from wavetank.extensions import loaded_extensions
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntProgress, HuntResult
@@ -181,6 +182,7 @@ def check(
     all_traces: bool = True,
     upgrade_from: Sequence[str] = (),
     apply_with: str = "auto",
+    verify_notes: bool = False,
 ) -> CheckResult:
     """Read the manifests, check them, simulate routine operations, and hunt.
 
@@ -189,6 +191,7 @@ def check(
     - ``all_traces``: if False, only the traces of errors are sure to be shrunk and have digests.
     - ``upgrade_from``: the old manifests or a cluster dump, from which the upgrade is simulated.
     - ``apply_with``: the tool of that upgrade, a key of ``upgrade.plan.TOOLS``, or ``auto``.
+    - ``verify_notes``: whether the fixes of notes are simulated, as those of warnings are.
 
     An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
@@ -201,6 +204,7 @@ def check(
         with on_warning(lambda message: None):  # they become findings
             manifests = in_canonical_order(with_stand_ins(read_manifests(paths)))
         upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
+        releases = list(plan_releases(upgrade.old, manifests, apply_with)) if upgrade else []
         manifests = as_installed(with_surroundings(upgrade) if upgrade else manifests)
         config, made_up = build_kube_config(manifests)
     if reading.passed:
@@ -216,15 +220,16 @@ def check(
         work.run_experiments()
         if not work.not_hunted:
             work.simulate_operations(1 if loaded_extensions() else jobs)
-        if upgrade is not None:
-            work.simulate_upgrade(upgrade)
+        for each in releases:
+            work.simulate_upgrade(each)
+        work.try_fixes(Severity.NOTE if verify_notes else Severity.WARNING)
         if not work.not_hunted:
             work.hunt(is_custom)
     except KeyboardInterrupt:
         work.result = evolve(work.result, interrupted=True)
+    reviewed = work.reviewed or review_findings(work.causes, manifests, config, None)
     if work.is_cut_short:
-        work.causes.append(_report_timeout(limit))
-    reviewed = review_findings(work.causes, manifests, config)
+        reviewed.append(_report_timeout(limit))
     graded = [lower_if_routine(cause, manifests) for cause in reviewed]
     causes = restate_for_custom_kinds(graded, manifests)
     traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in work.result.traces)
@@ -254,6 +259,7 @@ class _Check:
     on_progress: Callable[[HuntProgress], None]
     all_traces: bool
     causes: list[ManifestFinding] = field(factory=list)
+    reviewed: list[ManifestFinding] = field(factory=list)
     days: OperationsResult = OperationsResult()
     not_hunted: str = ""
     is_cut_short: bool = False
@@ -318,6 +324,11 @@ class _Check:
 
         self._collect(check_upgrade(upgrade, tuple(self.causes)), self._share(OPERATIONS_SHARE))
         self.causes = without_settled(upgrade, self.causes)
+
+    def try_fixes(self, lowest: Severity) -> None:
+        """Review the findings, and simulate the fixes of those with at least this severity."""
+        with time_limit(self._share(EXPERIMENT_SHARE)), hang_watchdog():
+            self.reviewed = review_findings(self.causes, self.manifests, self.config, lowest)
 
     def hunt(self, is_custom: bool) -> None:
         """Inject faults. ``is_custom``: whether the user has set up the hunt."""

@@ -10,30 +10,34 @@ from typing import NamedTuple
 
 from attrs import evolve
 
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity
 from wavetank.checks.locations import object_index
 from wavetank.inventory.workloads import selected_workloads
 from wavetank.manifests import Manifests
 
 
 class RoutineNote(NamedTuple):
-    """The short form of a routine finding: what would happen to a workload, and a fix."""
+    """The short form of a routine finding: what would happen to a workload, and a fix.
+
+    The fix applies only to findings that have its ``remedy``, if it names one.
+    """
 
     problem: str
     fix: str
+    remedy: Remedy | None = None
 
 
 ROUTINE_NOTES = {
     "drain-outage": RoutineNote("would be down in a drain", "accept it, or add replicas"),
     "rollout-outage": RoutineNote("would be down in a rollout", "accept it, or add replicas"),
     "rollout-drops-requests": RoutineNote(
-        "would drop requests during a rollout", "add a preStop sleep"
+        "would drop requests during a rollout", "add a preStop sleep", Remedy.PRE_STOP
     ),
     "rollback-stuck": RoutineNote(
         "would get stuck rolling back a broken version", "delete the unready pod if that happens"
     ),
     "drain-two-nodes-outage": RoutineNote(
-        "would be down if two nodes drained at once", "add a PodDisruptionBudget"
+        "would be down if two nodes drained at once", "add a PodDisruptionBudget", Remedy.BUDGET
     ),
     "drain-blocked-by-unready-pods": RoutineNote(
         "would block a drain if unready", "set unhealthyPodEvictionPolicy: AlwaysAllow on the PDB"

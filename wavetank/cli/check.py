@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import evolve
+from attrs import asdict, evolve
 
 from wavetank.checks.acceptance import (
     Acceptance,
@@ -57,7 +57,7 @@ from wavetank.cli.options import (
     warn,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import print_line, progress
+from wavetank.cli.terminal import is_verbose, print_line, progress
 from wavetank.extensions import load_extensions
 from wavetank.hunts.budget import Budget
 from wavetank.invariants.plurals import format_count
@@ -195,6 +195,7 @@ def run(options: argparse.Namespace) -> int:
             all_traces=options.save_all or html is not None,
             upgrade_from=options.upgrade_from,
             apply_with=options.apply_with,
+            verify_notes=is_verbose(),
         )
     checked = _accept(checked, options.accept, settings.accept)
     wanted = [each for each in checked.causes if options.save_all or each.weight is Severity.WRONG]
@@ -281,6 +282,7 @@ def _encode_finding(
         "invariant_name": invariant_of_finding(finding.name),
         "story": list(finding.story),
         "suggestion": finding.suggestion,
+        "verified_fix": [asdict(each) for each in finding.verified],
         "severity": finding.weight.label,
         "weight": finding.weight.value,
         "undecided": finding.undecided,

@@ -109,6 +109,8 @@ def _format_findings(
         omitted = dict.fromkeys(each.about or each.story[0] for each in same_fix[limit:])
         yield from describe_similar(list(omitted), MAX_LISTED_FINDINGS)
         yield f"fix: {suggestion}"
+        for each in [each for each in same_fix if each.verified][:1]:
+            yield each.verification[0] + f" ({each.about})" * (len(same_fix) > 1)
         first = next((each for each in same_fix if each.shown is not None), same_fix[0])
         if first.shown is not None:
             if is_detailed and first.happened:

@@ -5,14 +5,16 @@ lost data, and references from objects that are left out of the simulation.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import Fix, ManifestFinding, Severity
+from wavetank.checks.fixes.edits import Edit
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
+from wavetank.checks.upgrade.list_keys import check_list_keys
 from wavetank.checks.upgrade.lost_permissions import check_lost_permissions
 from wavetank.checks.upgrade.patches import manifest_of, previous_manifest
 from wavetank.checks.upgrade.plan import (
@@ -44,9 +46,13 @@ from wavetank.support.differences import Pair, differences, split_json
 
 _FIXED_IN_STATEFUL_SET = ("selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy")
 _ORPHAN = "delete it with kubectl delete --cascade=orphan before the upgrade"
+_PATCH_FIRST = (
+    "patch the strategy before the upgrade: kubectl patch deployment NAME -p "
+    """'{"spec":{"strategy":{"$retainKeys":["type"],"type":"Recreate"}}}'"""
+)
 
 _FIXES = (
-    ("", "spec.strategy", "set spec.strategy.rollingUpdate: null, or patch the strategy first"),
+    ("", "spec.strategy", _PATCH_FIRST),
     (
         "StatefulSet",
         "spec.volumeClaimTemplates[].spec.resources",
@@ -91,6 +97,7 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
     is_quota = Reason.QUOTA in facts.reasons
     story = [f"{upgrade.command} fails: {evidence}"]
     fix = "raise the quota" if is_quota else "change the object so that it is admitted"
+    fixes: tuple[Fix, ...] = ()
     if change.old is not None:
         old, new = encode_object(change.old.obj), encode_object(entry.obj)
         paths = [path]
@@ -114,6 +121,8 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
             fix = next(
                 f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and field.startswith(at)
             )
+            changed = [at for at in paths if _at(old, at) != _at(new, at)]
+            fixes = tuple(_undoing(change.old, entry, changed, fix))
     return ManifestFinding(
         types.REJECTED.id,
         tuple(story),
@@ -122,7 +131,28 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
         about=entry.name,
         field_path=path,
         subject=re.sub(r"\[\d+]", "", path),
+        fixes=fixes,
+        is_conditional=severity is Severity.WARNING,
     )
+
+
+def _undoing(old: Entry, new: Entry, paths: Sequence[str], text: str) -> Iterator[Fix]:
+    """Yield the fixes for a change of these immutable fields."""
+    name, before = new.name, manifest_of(old)
+    edits = tuple(Edit(name, path.partition("[")[0], _at(before, path)) for path in paths)
+    if any(path.startswith("spec.strategy") for path in paths):
+        yield Fix(text, (Edit(name, "spec.strategy", {"type": "Recreate"}, is_live=True),))
+    elif new.obj.kind in ("Job", "ConfigMap", "Secret"):
+        return
+    else:
+        yield Fix(text, edits)
+    if "spec.selector" in paths:
+        labels = dict(new.obj.spec.template.labels.update(old.obj.spec.selector.match_labels))
+        yield Fix(
+            "keep the old selector and its labels in the pod template, or recreate the workload",
+            (*edits, Edit(name, "spec.template.metadata.labels", labels)),
+        )
+    yield Fix("delete the object before the upgrade, or give it a new name")
 
 
 def _at(data: Any, path: str) -> Any:
@@ -160,6 +190,7 @@ def explain_removal(upgrade: Upgrade, gone: Entry) -> tuple[str, str]:
 def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Yield the findings that need no simulation."""
     yield from _check_ownership(upgrade)
+    yield from check_list_keys(upgrade)
     yield from _check_unsimulated_users(upgrade)
     yield from _check_lost_data(upgrade)
     yield from _check_changed_kinds(upgrade)
@@ -197,12 +228,14 @@ def _check_expansion(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[Manif
 
 def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Report the objects that exist already, and that Helm therefore refuses to create."""
-    if upgrade.tool.startswith("kubectl"):
+    if upgrade.tool not in ("helm", "server-side"):
         return
     before = entries_of(upgrade.old)
     release = release_of(upgrade.running, entries_of(upgrade.new))
     for change in upgrade.changes:
         new, old = change.new, before.get(change.entry.name)
+        if change.hook == "post-upgrade" and "pre-upgrade" in change.entry.hook_events:
+            old = new  # from its first run in this upgrade
         if new is None or old is None or "/crds/" in new.place.template:
             continue
         hook, policy = old.annotation(HELM_HOOK), old.annotation(DELETE_POLICY)
@@ -355,4 +388,5 @@ def _check_removed_fields(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[
             Severity.WARNING,
             about=new.name,
             field_path="spec.strategy",
+            is_conditional=True,
         )

@@ -89,12 +89,14 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
         name = each.entry.name
         if each.new is None:
             steps.append((each, DeleteObject(name)))
+        elif each.hook and any(each.new is earlier.new for earlier, _ in steps):
+            continue  # its second run creates the same object
         elif each.old is None:
             obj = as_initial_object(each.new.obj)
             edits.append(with_replicas_at_most(obj, MAX_REDUCED_REPLICAS) if is_reduced else obj)
             steps.append((each, Apply(name)))
         elif patch := patch_for(
-            each.old, each.new, live[name], is_server_side=upgrade.tool == "server-side"
+            each.old, each.new, live[name], is_server_side=upgrade.is_server_side(each.new)
         ):
             patch = _without_replicas(patch) if is_reduced else patch
             steps.append((each, PatchObject(len(patches), key_of(live[name]), patch.summary())))

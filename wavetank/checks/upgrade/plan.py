@@ -2,13 +2,16 @@
 
 Follows ``helm upgrade`` (pkg/action/upgrade.go and pkg/kube/client.go of helm/helm): pre-upgrade
 hooks by weight, then the release's objects in the order of their kinds, then the deletion of those
-that the new release lacks, then post-upgrade hooks. ``kubectl apply`` has no hooks, and deletes
+that the new release lacks in the same order, then post-upgrade hooks. A hook runs once for each of
+its events. Argo CD runs all hooks in every sync. ``kubectl apply`` has no hooks, and deletes
 only with ``--prune``. It gets Helm's order too, so that no result depends on the order of files.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from functools import cached_property
 from typing import Any
 
 from attrs import evolve, frozen
@@ -21,6 +24,7 @@ from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import PREREQUISITE_KINDS, in_canonical_order
+from wavetank.manifests.resource import Resource
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.objects import encode_object
@@ -31,11 +35,13 @@ TOOLS = {
     "server-side": "server-side apply",
     "kubectl": "kubectl apply",
     "kubectl-prune": "kubectl apply --prune",
+    "argo-cd": "Argo CD's sync",
 }
 """The ways to apply manifests, each with its name in messages."""
 
 RELEASE_NAME, KEEP = "meta.helm.sh/release-name", "helm.sh/resource-policy"
 DELETE_POLICY = "helm.sh/hook-delete-policy"
+SYNC_OPTIONS = "argocd.argoproj.io/sync-options"
 
 LARGE_DUMP_CHARS = 5_000_000
 """From this size, the old input is read as a dump, without the lines of its fields."""
@@ -43,7 +49,8 @@ LARGE_DUMP_CHARS = 5_000_000
 _KIND_ORDER = (
     *PREREQUISITE_KINDS,
     *("DaemonSet", "Pod", "ReplicaSet", "Deployment", "HorizontalPodAutoscaler", "StatefulSet"),
-    *("Job", "CronJob", "IngressClass", "Ingress"),
+    *("Job", "CronJob", "IngressClass", "Ingress", "APIService"),
+    *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
 )
 
 SURROUNDING_KINDS = (
@@ -60,7 +67,7 @@ class Entry:
     obj: Any
     place: SourceLocation
 
-    @property
+    @cached_property
     def name(self) -> str:
         """The kind and key: ``Service default/web``."""
         return kind_and_key_of(self.obj)
@@ -68,6 +75,12 @@ class Entry:
     def annotation(self, name: str) -> str:
         """Return the value of an annotation, or ""."""
         return str(self.obj.metadata.annotations.get(name, ""))
+
+    @property
+    def hook_events(self) -> set[str]:
+        """The events for which it is a hook of Helm or of Argo CD."""
+        text = f"{self.annotation(HELM_HOOK)},{self.annotation('argocd.argoproj.io/hook')}"
+        return set(map(str.strip, text.split(","))) - {""}
 
     @property
     def is_live(self) -> bool:
@@ -100,6 +113,9 @@ class Upgrade:
 
     - ``running``: the old objects that exist when it begins, by kind and key.
     - ``changes``: its requests in order, including patches that change nothing.
+    - ``release``, ``members``: the release's name, and its objects, or None for all.
+    - ``options``: how its Flux or Argo CD resource has it applied, as Argo CD's sync options.
+    - ``simulated``: the objects that its changes can affect, or None for all.
     """
 
     old: Manifests
@@ -107,6 +123,16 @@ class Upgrade:
     tool: str
     running: dict[str, Entry]
     changes: tuple[Change, ...]
+    release: str = ""
+    members: Collection[str] | None = None
+    options: Collection[str] = ()
+    simulated: frozenset[str] | None = None
+
+    def is_server_side(self, entry: Entry) -> bool:
+        """Return whether the object is certain to be sent by server-side apply."""
+        options = ",".join((*self.options, entry.annotation(SYNC_OPTIONS)))
+        is_off = "ServerSideApply=false" in options or "Replace=true" in options
+        return self.tool == "server-side" or ("ServerSideApply=true" in options and not is_off)
 
     @property
     def command(self) -> str:
@@ -116,8 +142,8 @@ class Upgrade:
     @property
     def summary(self) -> str:
         """One line on what is simulated."""
-        created = sum(each.old is None for each in self.changes)
-        applied = sum(each.new is not None for each in self.changes)
+        created = len({each.entry for each in self.changes if each.old is None})
+        applied = len({each.new for each in self.changes} - {None})
         return (
             f"upgrade: {self.command} of {format_count(applied, 'object')} ({created:,} new), "
             f"{format_count(len(self.deleted), 'deletion')}"
@@ -137,39 +163,83 @@ def entries_of(manifests: Manifests) -> dict[str, Entry]:
 
 def plan_upgrade(paths: Sequence[str], new: Manifests, tool: str = "auto") -> Upgrade:
     """Read the old manifests or dump, and plan the upgrade to ``new``. Raises ``BadInput``."""
+    return plan_between(read_old(paths), new, tool)
+
+
+def read_old(paths: Sequence[str]) -> Manifests:
+    """Read the old manifests or a cluster dump. Raises ``BadInput``."""
+    return in_canonical_order(with_stand_ins(read_dump(paths, LARGE_DUMP_CHARS)))
+
+
+def plan_between(
+    old: Manifests,
+    new: Manifests,
+    tool: str = "auto",
+    *,
+    release: str = "",
+    members: Collection[str] | None = None,
+) -> Upgrade:
+    """Plan the upgrade of one release's ``members``, by default of all objects."""
     if tool != "auto" and tool not in TOOLS:
         known = ("auto", *TOOLS)
         raise BadInput(
             f"unknown tool {tool!r}{did_you_mean(tool, known)}; choose from: {', '.join(known)}"
         )
-    old = in_canonical_order(with_stand_ins(read_dump(paths, LARGE_DUMP_CHARS)))
-    before, after = entries_of(old), entries_of(new)
-    tool = _choose_tool(before, after) if tool == "auto" else tool
+    everything = entries_of(old)
+    before, after = (
+        {name: each for name, each in entries.items() if members is None or name in members}
+        for entries in (everything, entries_of(new))
+    )
+    options = _options_of(release, (*new.resources, *old.resources))
+    if tool == "auto":
+        tool = _TOOLS_BY_KIND.get(release.partition(" ")[0]) or _choose_tool(before, after)
     has_hooks = not tool.startswith("kubectl")
+
+    def is_hook(entry: Entry) -> bool:
+        is_marked = entry.hook_events if tool == "argo-cd" else entry.annotation(HELM_HOOK)
+        return has_hooks and bool(is_marked)
+
     running = {
         name: each
         for name, each in before.items()
-        if not (has_hooks and each.annotation(HELM_HOOK))
-        and not _is_recreated(each, after.get(name))
+        if not is_hook(each) and not _is_recreated(each, after.get(name))
     }
     applied = sorted((e for e in after.values() if is_initial_object(e.obj)), key=_rank)
-    hooks = [each for each in applied if has_hooks and each.annotation(HELM_HOOK)]
-    release = [each for each in applied if each not in hooks]
-    kept = {each.name for each in release}
+    hooks = list(filter(is_hook, applied))
+    regular = [each for each in applied if each not in hooks]
+    kept = {each.name for each in regular}
     kept |= {f"{each.qualified_kind} {key}" for each in new.resources for key in _keys(each)}
     kept |= {name for each in new.stand_ins for name in each.replaces}
-    gone = [] if tool == "kubectl" else _find_gone(running, after, kept, has_hooks)
+    is_pruned = tool != "kubectl" and "Prune=false" not in options
+    gone = _find_gone(running, after, kept, has_hooks) if is_pruned else []
     changes = (
-        *_hook_changes(hooks, "pre-upgrade", running),
-        *(Change(running.get(each.name), each) for each in release),
-        *(Change(each, None) for each in sorted(gone, key=_rank, reverse=True)),
-        *_hook_changes(
-            [e for e in hooks if "pre-upgrade" not in e.annotation(HELM_HOOK)],
-            "post-upgrade",
-            running,
-        ),
+        *_hook_changes(hooks, "pre-upgrade", running, tool),
+        *(Change(running.get(each.name), each) for each in regular),
+        *(Change(each, None) for each in sorted(gone, key=_rank)),
+        *_hook_changes(hooks, "post-upgrade", running, tool),
     )
-    return Upgrade(old, new, tool, running, changes)
+    others = {name: each for name, each in everything.items() if name not in before}
+    return Upgrade(old, new, tool, running | others, changes, release, members, options)
+
+
+_TOOLS_BY_KIND = {"Application": "argo-cd", "Kustomization": "server-side", "HelmRelease": "helm"}
+
+_ARGO_EVENTS = {
+    "pre-upgrade": {"pre-upgrade", "pre-install", "PreSync"},
+    "post-upgrade": {"post-upgrade", "post-install", "Sync", "PostSync"},
+}
+
+
+def _options_of(release: str, resources: Sequence[Resource]) -> tuple[str, ...]:
+    """Return the settings of the resource that defines the release, as Argo CD's sync options."""
+    for each in (e for e in resources if release in (e.title, f"{e.kind} {e.name}")):
+        with suppress(BadInput):
+            return (
+                *map(str, each.get("spec.syncPolicy.syncOptions", [])),
+                *["Force=true"] * (each.get("spec.force") is True),
+                *["Prune=false"] * (each.get("spec.prune") is False),
+            )
+    return ()
 
 
 def _keys(resource: Any) -> tuple[str, str]:
@@ -207,7 +277,7 @@ def _is_recreated(old: Entry, new: Entry | None) -> bool:
         return True
     return new is not None and bool(
         new.annotation("argocd.argoproj.io/hook")
-        or "Force=true" in new.annotation("argocd.argoproj.io/sync-options")
+        or "Force=true" in new.annotation(SYNC_OPTIONS)
         or new.annotation("kustomize.toolkit.fluxcd.io/force").lower() == "enabled"
     )
 
@@ -252,20 +322,26 @@ def _find_gone(
         and controller_of(each.obj) is None
         and is_managed(each)
         and not (is_helm and each.annotation(KEEP) == "keep")
-        and "Prune=false" not in each.annotation("argocd.argoproj.io/sync-options")
+        and "Prune=false" not in each.annotation(SYNC_OPTIONS)
         and each.annotation("kustomize.toolkit.fluxcd.io/prune") != "disabled"
     ]
 
 
 def _hook_changes(
-    hooks: Sequence[Entry], event: str, running: dict[str, Entry]
+    hooks: Sequence[Entry], event: str, running: dict[str, Entry], tool: str
 ) -> Iterator[Change]:
-    def weight(entry: Entry) -> tuple[int, str]:
-        text = entry.annotation("helm.sh/hook-weight")
-        return int(text) if text.removeprefix("-").isdecimal() else 0, entry.obj.metadata.name
+    is_argo = tool == "argo-cd"
 
+    def weight(entry: Entry) -> tuple[int, str]:
+        """Argo CD applies a whole wave by kind. Helm waits for each hook, in order of name."""
+        text = entry.annotation("argocd.argoproj.io/sync-wave") if is_argo else ""
+        text = text or entry.annotation("helm.sh/hook-weight")
+        number = int(text) if text.removeprefix("-").isdecimal() else 0
+        return number, "" if is_argo else entry.obj.metadata.name
+
+    events = _ARGO_EVENTS[event] if is_argo else {event}
     for each in sorted(hooks, key=weight):
-        if event in each.annotation(HELM_HOOK) and each.name not in running:
+        if events & each.hook_events and each.name not in running:
             yield Change(None, each, event)
 
 

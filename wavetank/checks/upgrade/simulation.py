@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.findings import Fix, ManifestFinding, Severity
+from wavetank.checks.fixes.choice import with_best_fix
+from wavetank.checks.fixes.edits import Edit, edit_manifests
+from wavetank.checks.fixes.proposals import unavailable_pod
+from wavetank.checks.fixes.verification import Effect, Trial
 from wavetank.checks.rules import upgrades as types
+from wavetank.checks.rules.operations import allow_unavailable
 from wavetank.checks.timeline import summarize_run
 from wavetank.checks.upgrade.advice import explain_rejection, explain_removal, review_upgrade
 from wavetank.checks.upgrade.cluster import UpgradeCluster, build_cluster
-from wavetank.checks.upgrade.plan import Change, Upgrade, entries_of
+from wavetank.checks.upgrade.plan import Change, Upgrade, entries_of, plan_between
+from wavetank.checks.upgrade.releases import narrowed
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.statements import (
@@ -20,12 +27,13 @@ from wavetank.invariants.statements import (
     facts_of,
     reasons_in,
 )
-from wavetank.inventory.workloads import pod_of
+from wavetank.inventory.workloads import pod_of, workloads_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
+from wavetank.support.errors import BadInput
 from wavetank.traces.record import build_trace
 from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
@@ -33,6 +41,9 @@ MAX_WARM_UP_ROUNDS = 20
 """The number of fair rounds after which an old cluster that has not converged is used as it is."""
 
 MAX_SUMMARY_LINES = 8
+
+MAX_TRIALS = 4
+"""The most fixes with which an upgrade is simulated again."""
 
 CONTROLLER_TURNS = 4
 """The turns in which a deletion reaches a workload's pods. No container starts that fast."""
@@ -44,7 +55,35 @@ def check_upgrade(
     upgrade: Upgrade, reported: Sequence[ManifestFinding] = ()
 ) -> Iterator[ManifestFinding]:
     """Yield the findings of the upgrade. ``reported`` are those about the new manifests alone."""
-    yield from review_upgrade(upgrade)
+    small, trials = narrowed(upgrade), iter(range(MAX_TRIALS))
+    found = [*review_upgrade(upgrade), *_simulate(small, reported)]
+
+    def attempt(finding: ManifestFinding, fix: Fix) -> Trial:
+        is_simulated = any(finding.about == each.entry.name for each in small.changes)
+        if not is_simulated or next(trials, None) is None:
+            return Trial(Effect.UNKNOWN)
+        return _try_fix(small, finding, fix)
+
+    for each in {(each.identity, each.story): each for each in found}.values():
+        yield evolve(with_best_fix(each, each.fixes, partial(attempt, each)), fixes=())
+
+
+def _try_fix(upgrade: Upgrade, finding: ManifestFinding, fix: Fix) -> Trial:
+    """Repeat the upgrade with the fix. It works if the object has no such finding any more."""
+    try:
+        old = edit_manifests(upgrade.old, [each for each in fix.edits if each.is_live])
+        new = edit_manifests(upgrade.new, [each for each in fix.edits if not each.is_live])
+    except BadInput:
+        return Trial(Effect.NONE)
+    again = plan_between(old, new, upgrade.tool, release=upgrade.release, members=upgrade.members)
+    found = [*review_upgrade(again), *_simulate(again, ())]
+    if any(each.identity == finding.identity for each in found):
+        return Trial(Effect.NONE)
+    is_open = any(e.undecided or e.identity[:2] == finding.identity[:2] for e in found)
+    return Trial(Effect.UNKNOWN if is_open else Effect.WORKS)
+
+
+def _simulate(upgrade: Upgrade, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
     cluster = build_cluster(upgrade)
     if not cluster.steps:
         return
@@ -61,12 +100,26 @@ def check_upgrade(
 def without_settled(upgrade: Upgrade, findings: Sequence[ManifestFinding]) -> list[ManifestFinding]:
     """Drop the findings about an object that the new manifests lack, if the upgrade decides them.
 
-    Either the object remains in the cluster, or its absence is reported as an error.
+    Either the object remains in the cluster, or its absence is reported as an error. A cause
+    that both the manifests and the upgrade show is kept once.
     """
     known = upgrade.running.keys() - entries_of(upgrade.new).keys() - upgrade.deleted.keys()
     known |= {each.about for each in findings if each.is_a(types.REMOVED_IN_USE)}
     stalled = {each.about for each in findings if each.is_a(types.STALLS)}
-    return [e for e in findings if not (e.missing and (e.missing in known or e.about in stalled))]
+    rejected = {(e.about, e.field_path) for e in findings if e.is_a(types.REJECTED)}
+    deadlocked = {
+        e.about for e in findings if e.type.id in _DEADLOCKS and e.weight is Severity.WRONG
+    }
+    return [
+        each
+        for each in findings
+        if not (each.missing and (each.missing in known or each.about in stalled))
+        and not (each.type.id == "env-duplicate" and (each.about, each.field_path) in rejected)
+        and not (each.is_a(types.HOOK_STUCK) and each.about in deadlocked)
+    ]
+
+
+_DEADLOCKS = ("helm-hook-deadlock", "install-waits-for-hook")
 
 
 class _Simulation:
@@ -126,14 +179,18 @@ class _Simulation:
                 run,
                 types.HOOK_STUCK.id,
                 change.entry.name,
-                "Helm waits for this pre-upgrade hook before it applies anything else",
-                "make what it needs a pre-upgrade hook too, with a lower helm.sh/hook-weight",
+                f"{self.upgrade.command} waits for this hook before it applies anything else",
+                "make what it needs a PreSync hook too, in an earlier sync wave"
+                if self.upgrade.tool == "argo-cd"
+                else "make what it needs a pre-upgrade hook too, with a lower helm.sh/hook-weight",
             )
 
     def _check_rejections(self) -> Iterator[ManifestFinding]:
         steps = [step for step in self.cluster.steps if step[0].new is not None]
         stand_ins = {each.title for each in self.upgrade.new.stand_ins}
         for change, run in self._violations("upgrade_changes_are_accepted_by_apiserver", steps):
+            if change.old is not None and "Force=true" in self.upgrade.options:
+                continue  # the tool recreates what it cannot patch
             if change.entry.name not in stand_ins:  # a custom kind has rules of its own
                 found = explain_rejection(self.upgrade, change, run.findings[0].evidence[0])
                 yield evolve(found, shown=_trace(run), happened=_summary(run))
@@ -186,9 +243,10 @@ class _Simulation:
     def _check_removals(self) -> Iterator[ManifestFinding]:
         if not self.upgrade.deleted:
             return
-        for change, run in self._violations(
-            "upgrade_deletes_no_referenced_object", self.cluster.steps
-        ):
+        # Only what remains afterwards counts as a user, so users are deleted first here.
+        steps = [step for step in self.cluster.steps if step[0].new is not None]
+        steps += [step for step in reversed(self.cluster.steps) if step[0].new is None]
+        for change, run in self._violations("upgrade_deletes_no_referenced_object", steps):
             effect, fix = explain_removal(self.upgrade, change.entry)
             found = _shown(run, types.REMOVED_IN_USE.id, change.entry.name, effect, fix)
             yield evolve(found, place=change.entry.place)
@@ -210,21 +268,31 @@ class _Simulation:
                     story=(f"{lines[0]} in the upgrade", *lines[1:]),
                     about_nodes=about_nodes,
                     reasons=why,
+                    fixes=(*self._other_strategy(name, why, fix), Fix(fix)),
                 )
+
+    def _other_strategy(self, name: str, why: frozenset[Reason], other: str) -> Iterator[Fix]:
+        for workload in (w for w in workloads_of(self.upgrade.new) if w.kind_and_key == name):
+            edit = unavailable_pod(workload)
+            if edit and Reason.NOT_ATTACHED in why:
+                text = "use strategy Recreate, so that the old pod releases the volume first"
+                yield Fix(text, (Edit(name, "spec.strategy", {"type": "Recreate"}),))
+            elif edit and why & {Reason.QUOTA, Reason.UNSCHEDULABLE}:
+                yield Fix(f"{allow_unavailable(workload.replicas)}, or {other}", (edit,))
 
 
 _STALL_FIXES = (
-    (Reason.QUOTA, "raise the quota for old and new pods together, or set maxUnavailable: 1"),
+    (Reason.QUOTA, "raise the quota for old and new pods together"),
     (
         Reason.CONFIG_MISSING,
         "add the missing object to the manifests, or create it before the upgrade",
     ),
     (Reason.REJECTED, "change the pod template so that the API server admits its pods"),
-    (Reason.AFFINITY, "add a node, set maxUnavailable: 1, or limit the term with matchLabelKeys"),
-    (Reason.NOT_ATTACHED, "use strategy Recreate, so that the old pod releases the volume first"),
+    (Reason.AFFINITY, "add a node, or limit the term with matchLabelKeys"),
+    (Reason.NOT_ATTACHED, "use a ReadWriteMany volume, or one volume for each pod"),
     (Reason.CLAIM_UNBOUND, "add a volume or a StorageClass that the claim can use"),
     (Reason.CLAIM_MISSING, "add the claim"),
-    (Reason.UNSCHEDULABLE, "add capacity for old and new pods together, or set maxUnavailable: 1"),
+    (Reason.UNSCHEDULABLE, "add capacity for old and new pods together"),
 )
 """The fix for a stalled rollout, by the first of these reasons that applies."""
 

@@ -1,0 +1,1 @@
+"""Mechanical fixes: edits of the manifests, which are tried before they are advised."""

@@ -1,0 +1,94 @@
+"""A fix as data, and its application to a copy of the manifests."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from attrs import evolve, field, frozen
+
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.documents import relocate
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.read import read_built_in
+from wavetank.model.api.objects import as_stored, decode_object, encode_object
+
+
+@frozen
+class Edit:
+    """Sets the field at ``path`` in ``target``, a kind and key. A ``value`` of None removes it.
+
+    An empty path adds ``value`` as a new object. ``is_live``: the edit is made in the cluster
+    before an upgrade, and not in the manifests.
+    """
+
+    target: str
+    path: str
+    value: Any = field(hash=False)
+    is_live: bool = False
+
+    def applied_to(self, data: Any) -> Any:
+        """Return a manifest with this edit."""
+        return _assign(data, re.findall(r"[^.\[\]]+", self.path), self.value)
+
+    def __str__(self) -> str:
+        name = self.path.rpartition(".")[2]
+        if not name:
+            return f"adding a {self.value['kind']}"
+        if self.value is None:
+            return f"removing {name}"
+        text = self.value if isinstance(self.value, str) else json.dumps(self.value)
+        return f"setting {name}" + f" to {text}" * (len(text) <= 60)
+
+
+def _assign(data: Any, path: Sequence[str], value: Any) -> Any:
+    if not path:
+        return value
+    key, *rest = path
+    if isinstance(data, list):
+        items = (_assign(e, rest, value) if str(n) == key else e for n, e in enumerate(data))
+        return [each for each in items if each is not None]
+    fields = dict(data or {})
+    if value is None and fields.get(key) is None:
+        return data
+    fields[key] = _assign(fields.get(key), rest, value)
+    return {name: each for name, each in fields.items() if name != key or each is not None}
+
+
+def _edited(data: Any, edits: Iterable[Edit]) -> Any:
+    for each in edits:
+        data = each.applied_to(data)
+    return data
+
+
+def edit_objects(objects: Iterable[Any], edits: Sequence[Edit]) -> tuple[Any, ...]:
+    """Return the objects of a simulation with these edits."""
+    found = []
+    for obj in objects:
+        own = [each for each in edits if each.path and each.target == kind_and_key_of(obj)]
+        found.append(as_stored(decode_object(_edited(encode_object(obj), own))) if own else obj)
+    return (*found, *(as_stored(decode_object(each.value)) for each in edits if not each.path))
+
+
+def edit_manifests(manifests: Manifests, edits: Sequence[Edit]) -> Manifests:
+    """Return the manifests with these edits. Raises ``BadInput`` if an object becomes invalid."""
+    entries = []
+    for obj, place in zip(manifests.objects, manifests.places, strict=True):
+        if own := [each for each in edits if each.path and each.target == kind_and_key_of(obj)]:
+            data = _edited(place.tree.plain() if place.tree else encode_object(obj), own)
+            edited, at = read_built_in(relocate(data, place.tree, place.line), place)
+            entries.append((evolve(edited, metadata=obj.metadata), at))
+        else:
+            entries.append((obj, place))
+    added = (relocate(each.value, None, 1) for each in edits if not each.path)
+    entries += (read_built_in(each, SourceLocation("the fix", 1, 1)) for each in added)
+    unsized = {e.target for e in edits if e.path == "spec.replicas" and e.value is None}
+    return evolve(
+        manifests,
+        objects=tuple(obj for obj, _ in entries),
+        places=tuple(place for _, place in entries),
+        sized=manifests.sized - unsized,
+    )

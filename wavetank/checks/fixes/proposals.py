@@ -1,0 +1,312 @@
+"""The candidate fixes for each type of finding, best first, from what the manifests lack."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.checks.findings import Fix, ManifestFinding, Remedy
+from wavetank.checks.fixes.edits import Edit
+from wavetank.checks.operations import ZONE_KEY
+from wavetank.checks.rules.claims import single_node_claims
+from wavetank.checks.rules.operations import ADD_BUDGET, ALLOW_ONE_DISRUPTION, allow_unavailable
+from wavetank.checks.rules.scheduling import HONOR_TAINTS
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
+from wavetank.invariants.statements import Reason
+from wavetank.inventory.container_settings import (
+    concurrent_containers_of,
+    may_be_database,
+    pod_spec_path,
+)
+from wavetank.inventory.workloads import Workload, kind_and_key_of, pod_of, scaler_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.behaviours import parse_behaviours
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.wire import thaw
+from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.kubelet.probes import startup_probe
+
+SIDE_BY_SIDE = "if old and new pods can run side by side"
+
+
+@frozen
+class Subject:
+    """A ``finding`` in ``manifests``, with the one ``workload`` that it concerns."""
+
+    finding: ManifestFinding
+    manifests: Manifests
+    workload: Workload
+
+    @property
+    def spec(self) -> Any:
+        """The workload's spec."""
+        return self.workload.template_of.spec
+
+    @property
+    def holds_state(self) -> bool:
+        """Whether a second pod would have data of its own, or wait for the first pod's."""
+        return (
+            any(map(may_be_database, self.workload.spec.containers))
+            or self.workload.kind == "StatefulSet"
+            or bool(single_node_claims(self.manifests, self.workload))
+        )
+
+    @property
+    def is_recreated(self) -> bool:
+        """Whether it is a Deployment with strategy Recreate."""
+        return self.workload.kind == "Deployment" and self.spec.strategy.type == "Recreate"
+
+    def edit(self, path: str, value: Any) -> Edit:
+        """Return an edit of the workload."""
+        return Edit(self.workload.kind_and_key, path, value)
+
+    def as_worded(self, *edits: Edit) -> Fix:
+        """Return the finding's own suggestion, with the edits that it stands for."""
+        return Fix(self.finding.suggestion, edits, self.finding.remedies)
+
+
+def _together(*parts: Fix | None) -> Iterator[Fix]:
+    if fixes := list(filter(None, parts)):
+        edits = tuple(edit for each in fixes for edit in each.edits)
+        remedies = tuple(remedy for each in fixes for remedy in each.remedies)
+        yield Fix(", and ".join(each.text for each in fixes), edits, remedies)
+
+
+def _second_pod(of: Subject) -> Fix | None:
+    if of.workload.replicas != 1 or not hasattr(of.spec, "replicas"):
+        return None
+    lead = "if several of its pods may run at once (it uses Recreate), " * of.is_recreated
+    if not of.workload.scaled_by:
+        return Fix(f"{lead}run at least 2 replicas", (of.edit("spec.replicas", 2),))
+    scaler = scaler_of(of.manifests, of.workload)
+    names = ("minReplicas", "maxReplicas")[: 1 + (scaler.spec.max_replicas <= 2)]
+    edits = [Edit(kind_and_key_of(scaler), f"spec.{e}", n) for n, e in enumerate(names, start=2)]
+    values = " and ".join(f"{name}: {n}" for n, name in enumerate(names, start=2))
+    return Fix(f"{lead}set {values} on its autoscaler", tuple(edits), (Remedy.MIN_REPLICAS,))
+
+
+def _one_disruption(budget: str) -> tuple[Edit, ...]:
+    return Edit(budget, "spec.minAvailable", None), Edit(budget, "spec.maxUnavailable", 1)
+
+
+def _budget(of: Subject) -> Fix | None:
+    """Add a budget that keeps one pod, or tighten the existing one."""
+    workload = of.workload
+    for budget in of.manifests.of_kind("PodDisruptionBudget"):
+        if workload.is_selected_by(budget.spec.selector, budget.metadata.namespace):
+            if budget.spec.max_unavailable == 1 or budget.spec.min_available not in (None, 0, "0%"):
+                return None
+            text = "set maxUnavailable: 1 on its PodDisruptionBudget"
+            return Fix(text, _one_disruption(kind_and_key_of(budget)))
+    spec = {"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow"}
+    manifest = {
+        "apiVersion": "policy/v1",
+        "kind": "PodDisruptionBudget",
+        "metadata": {"name": f"{workload.name}-pods", "namespace": workload.namespace},
+        "spec": spec | {"selector": _selector(of)},
+    }
+    name = f"PodDisruptionBudget {workload.namespace}/{workload.name}-pods"
+    return Fix(ADD_BUDGET, (Edit(name, "", manifest),), (Remedy.BUDGET,))
+
+
+def _selector(of: Subject) -> Any:
+    return encode_object(of.workload.template_of)["spec"].get("selector")
+
+
+def _spread(of: Subject, key: str) -> Fix | None:
+    """Require a spread over this topology key, or tighten the constraint that exists."""
+    pod = encode_object(of.workload.template_of)["spec"].get("template", {}).get("spec", {})
+    given = pod.get("topologySpreadConstraints", [])
+    path = f"{pod_spec_path(of.workload)}.topologySpreadConstraints"
+    strict = {"maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    for number, each in enumerate(given):
+        if each["topologyKey"] == key:
+            lacking = {name: value for name, value in strict.items() if each.get(name) != value}
+            values = " and ".join(f"{name}: {value}" for name, value in lacking.items())
+            edits = tuple(of.edit(f"{path}[{number}].{k}", v) for k, v in lacking.items())
+            return Fix(f"set {values} in the spread over {key}", edits) if edits else None
+    added = {"topologyKey": key, "labelSelector": _selector(of), "nodeTaintsPolicy": "Honor"}
+    text = f"spread the pods with topologySpreadConstraints over {key}"
+    return Fix(text, (of.edit(path, [*given, strict | added]),))
+
+
+def _rollout_outage(of: Subject) -> Iterator[Fix]:
+    surge = {"maxSurge": 1, "maxUnavailable": 0}
+    field = "strategy" if of.workload.kind == "Deployment" else "updateStrategy"
+    if of.is_recreated:
+        edit = of.edit("spec.strategy.type", "RollingUpdate")
+        yield Fix(f"use strategy RollingUpdate, {SIDE_BY_SIDE}", (edit,), (Remedy.ROLLING_UPDATE,))
+    elif of.workload.replicas > 1:
+        yield of.as_worded(of.edit(f"spec.{field}.rollingUpdate.maxUnavailable", 1))
+    elif of.workload.kind == "Deployment":
+        given = of.spec.strategy
+        if Strategy.of(1, given.max_surge, given.max_unavailable).max_surge:
+            del surge["maxSurge"]
+        values = " and ".join(f"{name}: {value}" for name, value in surge.items())
+        edits = tuple(of.edit(f"spec.strategy.rollingUpdate.{k}", v) for k, v in surge.items())
+        yield Fix(f"set {values}, {SIDE_BY_SIDE}", edits, (Remedy.SURGE,))
+
+
+def _rollout_stuck(of: Subject) -> Iterator[Fix]:
+    if of.workload.kind == "DaemonSet" and of.finding.experiment is not None:
+        limits = {"maxSurge": 0, "maxUnavailable": 1}
+        yield of.as_worded(of.edit("spec.updateStrategy.rollingUpdate", limits))
+    elif Remedy.RAISE_QUOTA not in of.finding.remedies:
+        is_quota = Reason.QUOTA in of.finding.reasons or not of.finding.about_nodes
+        room = "raise the quota" if is_quota else "add a node that fits the surge pod"
+        if edit := unavailable_pod(of.workload):
+            yield Fix(f"{allow_unavailable(of.workload.replicas)}, or {room}", (edit,))
+        yield Fix(room)
+
+
+def unavailable_pod(workload: Workload) -> Edit | None:
+    """Return the edit that lets a rollout stop an old pod first, or None if it already can."""
+    strategy = getattr(workload.template_of.spec, "strategy", None)
+    if strategy is None or strategy.type != "RollingUpdate":
+        return None
+    if Strategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable).max_unavailable:
+        return None
+    return Edit(workload.kind_and_key, "spec.strategy.rollingUpdate.maxUnavailable", 1)
+
+
+def _blocked_drain(of: Subject) -> Iterator[Fix]:
+    if of.finding.experiment is None or not hasattr(of.spec, "replicas"):
+        return
+    fix = of.as_worded(*_one_disruption(of.finding.about))
+    if of.holds_state and of.workload.replicas == 1:
+        fix = evolve(fix, text=ALLOW_ONE_DISRUPTION)
+    elif "minReplicas" in of.finding.blames:
+        fix = evolve(fix, text=f"{ALLOW_ONE_DISRUPTION}, or raise its autoscaler's minReplicas")
+    yield fix
+
+
+def _honor_taints(of: Subject) -> Iterator[Fix]:
+    """A drained or lost node still counts for a topology spread that ignores taints."""
+    path = f"{pod_spec_path(of.workload)}.topologySpreadConstraints"
+    edits = tuple(
+        of.edit(f"{path}[{number}].nodeTaintsPolicy", "Honor")
+        for number, each in enumerate(of.workload.spec.topology_spread_constraints)
+        if each.node_taints_policy != "Honor" and each.when_unsatisfiable == "DoNotSchedule"
+    )
+    if edits and Reason.SPREAD in of.finding.reasons:
+        yield Fix(HONOR_TAINTS, edits)
+        yield of.as_worded()
+
+
+def _dropped_requests(of: Subject) -> Iterator[Fix]:
+    spec, path = of.workload.spec, pod_spec_path(of.workload)
+    hooks = [(each.rest.get("lifecycle") or {}).get("preStop") for each in spec.containers]
+    edits = [
+        of.edit(f"{path}.containers[{number}].readinessProbe", {"tcpSocket": {"port": port}})
+        for number, each in enumerate(spec.containers)
+        for port in [p.container_port for p in each.ports[:1]]
+        if each.readiness_probe is None and "readinessProbe" in of.finding.blames
+    ]
+    if "readinessProbe" in of.finding.blames and not edits:
+        return  # the port is unknown
+    sleeps = [
+        of.edit(f"{path}.containers[{number}].lifecycle.preStop", {"sleep": {"seconds": 10}})
+        for number, hook in enumerate(hooks)
+        if not hook or (hook.get("sleep") or {}).get("seconds", 10) < 10
+    ]
+    fix: Fix | None = of.as_worded(*edits, *sleeps)
+    if all(hooks) and not edits:
+        fix = Fix("lengthen the preStop sleep to 10 seconds", tuple(sleeps)) if sleeps else None
+    grace = of.edit(f"{path}.terminationGracePeriodSeconds", 30)
+    is_short = spec.termination_grace_period_seconds <= 10
+    longer = Fix("raise terminationGracePeriodSeconds to 30", (grace,))
+    yield from _together(fix, longer if is_short else None)
+
+
+def _killed_containers(of: Subject) -> Iterator[Fix]:
+    """Propose a fix for each possible killer, and then all at once. What works names the cause."""
+    pod, fixes = pod_of(of.workload.template_of), []
+    behaviours = {} if pod is None else parse_behaviours(pod)
+    for path, each in concurrent_containers_of(of.workload):
+        if (does := behaviours.get(each.image)) is None:
+            continue
+        probes = {"startupProbe": startup_probe(each), "livenessProbe": each.liveness_probe}
+        given = [(name, probe) for name, probe in probes.items() if probe]
+        for name, probe in given[:1] if does.opens_after else ():
+            count = does.opens_after // probe.period_seconds + 3
+            timing = {"periodSeconds": probe.period_seconds, "failureThreshold": count}
+            timing["timeoutSeconds"] = max(probe.rest.get("timeoutSeconds", 1), does.answers_in + 1)
+            verb = "lengthen the startupProbe so that it" if probes["startupProbe"] else ""
+            text = f"{verb or 'add a startupProbe that'} covers the startup time"
+            edit = of.edit(f"{path}.startupProbe", thaw(probe.rest) | timing)
+            cause = f"its {name} kills {each.name}, which needs {does.opens_after} seconds to start"
+            fixes.append(Fix(f"{text}: failureThreshold: {count}", (edit,), cause=cause))
+        for name, probe in given:
+            if does.answers_in >= probe.rest.get("timeoutSeconds", 1):
+                edit = of.edit(f"{path}.{name}.timeoutSeconds", does.answers_in + 1)
+                cause = f"its {name} kills {each.name}, which answers in {does.answers_in} seconds"
+                fixes.append(Fix(f"raise the {name}'s timeoutSeconds", (edit,), cause=cause))
+            named = {port.name: port.container_port for port in each.ports}
+            for handler in ("httpGet", "tcpSocket", "grpc"):
+                port = (probe.rest.get(handler) or {}).get("port")
+                if port and does.ports and named.get(port, port) not in does.ports:
+                    edit = of.edit(f"{path}.{name}.{handler}.port", does.ports[0])
+                    cause = f"its {name} kills {each.name}, which does not open port {port}"
+                    fixes.append(Fix(f"point the {name} at an open port", (edit,), cause=cause))
+        limit = each.resources.limits.get("memory", 0)
+        if limit and (does.leaks or does.memory > limit):
+            cause = f"{each.name} exceeds its memory limit, and is OOMKilled"
+            edit = of.edit(f"{path}.resources.limits.memory", f"{(does.memory >> 20) + 1}Mi")
+            leak = Fix("fix the leak: a higher memory limit only delays the kill", cause=cause)
+            fixes.append(
+                leak if does.leaks else Fix("raise the memory limit", (edit,), cause=cause)
+            )
+    mechanical = [each for each in fixes if each.edits]
+    yield from mechanical
+    for fix in _together(*mechanical) if len(mechanical) > 1 else ():
+        yield evolve(fix, cause="; ".join(each.cause for each in mechanical))
+    yield from (each for each in fixes if not each.edits)
+
+
+Proposer = Callable[[Subject], Iterator[Fix]]
+
+
+def _sets(path: str, value: Any) -> Proposer:
+    """For a suggestion to set one field of the finding's own object."""
+    return lambda of: iter([of.as_worded(Edit(of.finding.about, path, value))])
+
+
+def _deadline(of: Subject) -> Iterator[Fix]:
+    job = "spec.jobTemplate.spec" if of.workload.kind == "CronJob" else "spec"
+    yield of.as_worded(of.edit(f"{job}.activeDeadlineSeconds", 3600))
+
+
+def _survives(*parts: Callable[[Subject], Fix | None]) -> Proposer:
+    """For an outage, which needs a second pod and these further fixes."""
+
+    def propose(of: Subject) -> Iterator[Fix]:
+        if hasattr(of.spec, "replicas"):
+            fixes = list(_together(_second_pod(of), *(part(of) for part in parts)))
+            yield from fixes or [Fix("relax what ties its pods to the same nodes, or add nodes")]
+
+    return propose
+
+
+PROPOSERS: dict[str, Proposer] = {
+    "containers-killed": _killed_containers,
+    "deployment-paused": _sets("spec.paused", None),
+    "drain-blocked-by-unready-pods": _sets("spec.unhealthyPodEvictionPolicy", "AlwaysAllow"),
+    "drain-outage": _survives(_budget),
+    "drain-two-nodes-outage": _survives(_budget),
+    "drain-unschedulable": _honor_taints,
+    "hpa-replicas-conflict": _sets("spec.replicas", None),
+    "job-deadline-missing": _deadline,
+    "node-loss-outage": _survives(lambda of: _spread(of, HOSTNAME_LABEL)),
+    "node-loss-unschedulable": _honor_taints,
+    "pdb-allows-all-evictions": lambda of: iter([of.as_worded(*_one_disruption(of.finding.about))]),
+    "pdb-blocks-drain": _blocked_drain,
+    "rollout-blocked-by-volume": _sets("spec.strategy", {"type": "Recreate"}),
+    "rollout-drops-requests": _dropped_requests,
+    "rollout-outage": _rollout_outage,
+    "rollout-stuck": _rollout_stuck,
+    "zone-loss-outage": _survives(lambda of: _spread(of, ZONE_KEY)),
+    "zone-loss-unschedulable": _honor_taints,
+}
+"""By the id of the finding. A rule can instead put its candidates in ``ManifestFinding.fixes``."""

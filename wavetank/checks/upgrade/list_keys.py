@@ -1,0 +1,63 @@
+"""Lists with two entries for one key, which server-side apply rejects and a patch accepts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.checks.findings import Fix, ManifestFinding, Severity
+from wavetank.checks.fixes.edits import Edit
+from wavetank.checks.rules import upgrades as types
+from wavetank.checks.upgrade.patches import manifest_of
+from wavetank.checks.upgrade.plan import Entry, Upgrade
+from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.schema.shapes import Shape, shape_of
+from wavetank.model.apiserver.by_shape import element_of, indistinct
+from wavetank.model.apiserver.custom import struct_of_row
+
+
+def check_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+    """Yield an error for server-side apply, and a warning for Helm, whose version is unknown."""
+    stand_ins = {each.title for each in upgrade.new.stand_ins}
+    for change in upgrade.changes:
+        entry = change.new
+        if entry is None or entry.name in stand_ins:
+            continue
+        is_certain = upgrade.is_server_side(entry)
+        if not is_certain and upgrade.tool != "helm":
+            continue
+        who = "server-side apply" + " (the default of Helm 4)" * (not is_certain)
+        for problem, path in _duplicates_in(entry).items():
+            fix = "remove one of the two entries, or give it a key of its own"
+            yield ManifestFinding(
+                types.REJECTED.id,
+                (f"{who} fails: {entry.name} is rejected: {problem}",),
+                fix,
+                Severity.WRONG if is_certain else Severity.WARNING,
+                about=entry.name,
+                field_path=path,
+                subject=problem,
+                fixes=(Fix(fix, (Edit(entry.name, path, None),)), Fix(fix)),
+            )
+
+
+def _duplicates_in(entry: Entry) -> dict[str, str]:
+    """Return each of the API server's messages with the path of the repeated entry."""
+    struct = None if "." in entry.obj.kind else struct_of_row(kind_named(entry.obj.kind))
+    if not struct:
+        return {}
+    data, shape = manifest_of(entry), shape_of(struct)
+    return dict(zip(indistinct(data, shape), _repeated(data, shape, ""), strict=False))
+
+
+def _repeated(value: Any, shape: Shape, path: str) -> Iterator[str]:
+    """Yield the field paths for the messages of ``indistinct``, in the same order."""
+    if isinstance(value, dict) and not shape.is_atomic:
+        for name, item in value.items():
+            yield from _repeated(item, shape.inside(name), f"{path}.{name}".lstrip("."))
+    elif isinstance(value, list) and shape.list_keys is not None:
+        keys = [element_of(item, shape) for item in value]
+        yield from (f"{path}[{n}]" for n, key in enumerate(keys) if key in (None, *keys[:n]))
+        for number, key in enumerate(keys):
+            if key and keys.count(key) == 1:
+                yield from _repeated(value[number], shape.inside(), f"{path}[{number}]")

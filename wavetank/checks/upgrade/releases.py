@@ -1,0 +1,78 @@
+"""Splits an upgrade into one for each release that changes. The others already run, upgraded."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from wavetank.checks.neighbourhood import Neighbourhoods, only
+from wavetank.checks.upgrade.patches import manifest_of
+from wavetank.checks.upgrade.plan import Entry, Upgrade, entries_of, plan_between
+from wavetank.invariants.operations.upgrades import refers_to
+from wavetank.manifests import Manifests
+from wavetank.manifests.releases import Releases
+
+
+def is_same(old: Entry | None, new: Entry | None) -> bool:
+    """Return whether an object is in both versions, and is written with the same fields."""
+    if old is None or new is None or old.obj != new.obj:
+        return False
+    return old.place.tree is new.place.tree or manifest_of(old) == manifest_of(new)
+
+
+def plan_releases(
+    old: Manifests, new: Manifests, tool: str = "auto", *, is_narrow: bool = False
+) -> Iterator[Upgrade]:
+    """Yield the upgrades, each simulated among the objects that its changes can affect.
+
+    A single release is simulated whole, unless ``is_narrow``.
+    """
+    before, after, was, now = entries_of(old), entries_of(new), Releases(old), Releases(new)
+    releases = {name: now.of(name) for name in after}
+    is_single = len(set(releases.values()) - {""}) <= 1
+    if is_single and not is_narrow:
+        yield plan_between(old, new, tool, release=max(releases.values(), default=""))
+        return
+    shared = Counter((was.of(name), releases[name]) for name in after if name in before)
+    successors = dict(pair for pair, _ in reversed(shared.most_common()))
+    for name, entry in before.items():
+        if not entry.is_live or was.of(name) in successors:
+            releases.setdefault(name, successors.get(was.of(name), was.of(name)))
+    members: dict[str, set[str]] = {}
+    for name, release in releases.items():
+        members.setdefault(release, set()).add(name)
+    indexes = Neighbourhoods(old), Neighbourhoods(new)
+    for release, own in sorted(members.items()):
+        changed = {name for name in own if not is_same(before.get(name), after.get(name))}
+        if not changed:
+            continue
+        gone = [before[name].obj for name in changed - after.keys()]
+        near = changed | {n for n, e in after.items() if any(refers_to(e.obj, g) for g in gone)}
+        near |= {name for name in own if name in after and after[name].hook_events}
+        for index in (*indexes, *indexes):
+            near = index.around(near)
+        others = {name: each for name, each in after.items() if name not in own}
+        running = {n: e for n, e in before.items() if n in own or e.is_live} | others
+        start = evolve(
+            old,
+            objects=tuple(each.obj for each in running.values()),
+            places=tuple(each.place for each in running.values()),
+        )
+        upgrade = plan_between(start, new, tool, release=release, members=own)
+        yield evolve(upgrade, simulated=frozenset(near))
+
+
+def narrowed(upgrade: Upgrade) -> Upgrade:
+    """Return the upgrade with only the objects that are simulated."""
+    if (names := upgrade.simulated) is None:
+        return upgrade
+    return evolve(
+        upgrade,
+        old=only(upgrade.old, names),
+        new=only(upgrade.new, names),
+        running={name: each for name, each in upgrade.running.items() if name in names},
+        changes=tuple(each for each in upgrade.changes if each.entry.name in names),
+        simulated=None,
+    )
