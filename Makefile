@@ -38,7 +38,7 @@ $(LOWEST): | $(READY)
 	else installer="$(BIN)/python -m pip install --disable-pip-version-check"; fi; \
 	$$installer --quiet --target $@ hypothesis==$(LOWEST_HYPOTHESIS) || { rm -rf $@; exit 1; }
 
-programs: $(PROGRAMS)/.ready $(NODE_CLIENT)  ## Install helm, a control plane and the Node client
+programs: $(PROGRAMS)/.ready $(NODE_CLIENT)  ## Install Go, helm, a control plane and the Node client
 
 # Dask's operator pins its own dependencies, so it gets an environment of its own.
 real-programs: programs  ## Run all tests of real programs, including the slow ones
@@ -68,12 +68,12 @@ check: $(READY)  ## Check formatting, lint, types and import directions
 # Without micromamba or npm, the tests of these programs are skipped.
 $(PROGRAMS)/.ready:
 	@if command -v micromamba >/dev/null 2>&1; then \
-	  echo "Installing helm and Kubernetes 1.34.3 into $(PROGRAMS)" && \
+	  echo "Installing Go, helm and Kubernetes 1.34.3 into $(PROGRAMS)" && \
 	  micromamba create --yes --quiet --prefix "$(abspath $(PROGRAMS))" \
-	    --override-channels --channel conda-forge kubernetes-helm kubernetes-server=1.34.3 && \
+	    --override-channels --channel conda-forge go-nocgo kubernetes-helm kubernetes-server=1.34.3 && \
 	  touch $@; \
 	else \
-	  echo "micromamba not found: not installing helm, kube-scheduler and kube-controller-manager"; \
+	  echo "micromamba not found: not installing Go, helm, kube-scheduler and kube-controller-manager"; \
 	fi
 
 $(NODE_CLIENT):

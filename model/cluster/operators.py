@@ -33,6 +33,7 @@ class LeaveAlone(Action):
       unknown.
     - ``fresh``: likewise, those of a run in which users create their resources as they are now.
     - ``rejected``: a description of each request of the operator that never succeeded.
+    - ``expired``: a description of each of its certificates that expired in a Secret.
     """
 
     seconds: int
@@ -40,6 +41,7 @@ class LeaveAlone(Action):
     undisturbed: str = ""
     fresh: str = ""
     rejected: tuple[str, ...] = ()
+    expired: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         return f"{self.seconds} seconds pass without faults or user operations"
@@ -54,6 +56,7 @@ class LeftAlone(Observation):
     undisturbed: str
     fresh: str = ""
     rejected: tuple[str, ...] = ()
+    expired: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         times = "once" if self.writes == 1 else f"{self.writes} times"

@@ -122,7 +122,7 @@ MODEL_HUNT_OPTIONS = (
     "html",
     *("refine", "no_hints", "coverage"),
 )
-"""Options that ``--tour`` does not support. ``--operator`` supports two of them."""
+"""Options that ``--tour`` does not support. ``--operator`` supports a few of them."""
 
 
 def add_to(commands: Any) -> None:
@@ -262,12 +262,15 @@ def run(options: argparse.Namespace) -> int:
     if is_process and options.operator:  # argparse took the first path for the option's value
         options.words.insert(0, options.operator)
     if options.operator is not None:
-        unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in ("invariant", "findings")]
+        supported = ("invariant", "findings", *(["jobs"] if is_process else []))
+        unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in supported]
         reject_options(options, "--operator", (*unsupported, "tour"))
         options.manifests, settings = _split_words(options.words)
         if settings:
             raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
-        return hunt_process(options) if is_process else hunt_operator(options)
+        if is_process:
+            return hunt_process(options, may_fork=_is_own_process())
+        return hunt_operator(options)
     if options.script is not None:
         raise BadInput("--script needs --operator")
     if options.show_fault_free:

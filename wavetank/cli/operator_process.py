@@ -97,10 +97,15 @@ def has_command(options: argparse.Namespace) -> bool:
     return False
 
 
-def hunt_process(options: argparse.Namespace) -> int:
-    """Hunt for a bug in the command, print the result and save any counterexample."""
+def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
+    """Hunt for a bug in the command, print the result and save any counterexample.
+
+    With ``may_fork``, it uses all cores by default.
+    """
     import_runner()
-    from wavetank.operators.process.hunt import DEFAULT_IDLE_S, DEFAULT_PATIENCE_S, ProcessHunt
+    from wavetank.hunts.process_pool import usable_cores
+    from wavetank.operators.process.hunt import DEFAULT_IDLE_S, DEFAULT_PATIENCE_S
+    from wavetank.operators.process.parallel import ParallelProcessHunt
     from wavetank.operators.script import read_script
     from wavetank.serve.controller_selection import with_controllers
 
@@ -112,8 +117,8 @@ def hunt_process(options: argparse.Namespace) -> int:
     config = load_cluster(options)
     if options.controllers is not None:
         config = with_controllers(config, options.controllers)
-    _isolate()
-    hunt = ProcessHunt(
+    jobs = (options.jobs or (usable_cores() if may_fork else 1)) if _isolate() else 1
+    hunt = ParallelProcessHunt(
         options.after_dashes,
         config,
         without,
@@ -121,6 +126,7 @@ def hunt_process(options: argparse.Namespace) -> int:
         invariants=selected_invariants(options.invariant),
         patience=options.patience or DEFAULT_PATIENCE_S,
         max_runs=options.runs,
+        jobs=jobs,
         idle=options.idle or DEFAULT_IDLE_S,
     )
     hunt.process.on_first_start = partial(print_taken, options)
@@ -151,11 +157,13 @@ def hunt_process(options: argparse.Namespace) -> int:
     return code
 
 
-def _isolate() -> None:
+def _isolate() -> bool:
+    """Return whether each run gets its own network, and warn if not."""
     from wavetank.operators.process.isolation import prepare_isolation
 
     if why := prepare_isolation():
         warn(f"the operator can reach the network, and runs are sequential: {why}")
+    return not why
 
 
 def _print_details(

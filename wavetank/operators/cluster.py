@@ -297,7 +297,8 @@ class OperatorCluster(RunRecords):
             if each.is_due(exists=each.target.rpartition(" of ")[2] in stored)
         )
         seconds = int(self.quiet_period)
-        run.step(LeaveAlone(seconds, self.recent_writes, undisturbed, self.fresh, rejected))
+        end = LeaveAlone(seconds, self.recent_writes, undisturbed, self.fresh, rejected)
+        run.step(evolve(end, expired=self._expired_certificates()))
         unmet = tuple(
             Finding(each.invariant, each.missing)
             for each in run.checker.reached(run.world, run.readings)
@@ -305,6 +306,9 @@ class OperatorCluster(RunRecords):
             and not each.invariant.check.__module__.startswith(BUILTIN_INVARIANTS_PREFIX)
         )
         run.set_outcome(run.findings + unmet, run.calm)
+
+    def _expired_certificates(self) -> tuple[str, ...]:
+        return ()
 
     def keep_findings(self, names: Collection[str]) -> None:
         """Drop the findings about the final state, except those of the named invariants."""

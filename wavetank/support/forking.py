@@ -4,20 +4,25 @@ from __future__ import annotations
 
 import os
 import pickle
+import select
 import signal
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import BinaryIO, TypeVar
+from typing import BinaryIO, Generic, TypeVar
 
 from wavetank.support.interrupts import defer_interrupts
 from wavetank.support.platforms import require_posix
+from wavetank.support.watchdog import release, stop_watchdog, watch
 
 T = TypeVar("T")
 R = TypeVar("R")
 
 MEMORY_LIMIT_BYTES = 4 << 30
 """Data limit in bytes for a fork with a time limit, because a mutant may grow a list forever."""
+
+CLEAN_UP_S = 10
+"""Seconds that a cancelled :class:`ForkedCall` has to stop its own children."""
 
 
 @contextmanager
@@ -55,6 +60,45 @@ def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Ite
         if interrupts:
             raise KeyboardInterrupt
         yield map(result_of, range(len(items)))
+
+
+class ForkedCall(Generic[R]):
+    """A call that runs in a fork, and may start processes there. It ends when this process does."""
+
+    def __init__(self, function: Callable[[], R]) -> None:
+        def work() -> Iterator[R]:
+            os.setpgid(0, 0)  # Ctrl-C reaches only the parent, which then cancels the call
+            signal.signal(signal.SIGTERM, signal.default_int_handler)
+            try:
+                result = function()
+            finally:
+                stop_watchdog()
+            yield result
+
+        self._child, reading = _fork(work)
+        watch(self._child)
+        self._pipe = os.fdopen(reading, "rb")
+
+    def fileno(self) -> int:
+        """Return a descriptor that becomes readable when the call ends."""
+        return self._pipe.fileno()
+
+    def result(self) -> R | None:
+        """Wait for the result. Return None if the call has raised an exception, or has died."""
+        result: R | None = None
+        with suppress(Exception):
+            result = pickle.load(self._pipe)
+        self.close()
+        return None if isinstance(result, Exception) else result
+
+    def close(self) -> None:
+        """Interrupt the call if it still runs, and wait for its end."""
+        if not self._pipe.closed:
+            with self._pipe:
+                os.kill(self._child, signal.SIGTERM)
+                select.select([self._pipe], [], [], CLEAN_UP_S)
+                _stop(self._child)
+                release(self._child)
 
 
 def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:

@@ -46,6 +46,13 @@ def watched_folder(prefix: str) -> Iterator[Path]:
     release(folder)
 
 
+def stop_watchdog() -> None:
+    """Clean up now, and end the watchdog. For a fork, which runs no ``atexit`` handlers."""
+    if _start_watchdog.cache_info().currsize:
+        _stop_watchdog(_start_watchdog())
+        _start_watchdog.cache_clear()
+
+
 def _send(target: int | str, *, is_watched: bool) -> None:
     if not hasattr(signal, "SIGKILL"):
         return

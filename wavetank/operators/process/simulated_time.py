@@ -25,6 +25,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.process.clock import GO_VARIABLES, UncontrollableError
+from wavetank.operators.process.expiry import GRACE_S, CertificateExpiry
 from wavetank.operators.process.pod import OperatorPod
 from wavetank.operators.process.simulation import (
     HOT_LOOP_WRITES,
@@ -89,6 +90,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
         self._wake_ups = self._polls = 0
         self._has_jumped = False
         self._late_creations: dict[str, list[float]] = {}
+        self._certificates = CertificateExpiry()
 
     # -- The course of a run ----------------------------------------------------------------------
 
@@ -168,6 +170,15 @@ class SimulatedTimeSimulation(ProcessSimulation):
         self._has_jumped |= agenda.now - now > FOLLOW_UP_S
         self._set_clocks(agenda.now)
         self._time_out_watches()
+        self._follow_certificates()
+
+    def _follow_certificates(self) -> None:
+        names = () if self.fate.struck else (*self.made.values(), *self.changed)
+        own = {name.removeprefix("Secret ") for name in names if name.startswith("Secret ")}
+        self._certificates.follow(self.session.plane, own, BEGINS + self.agenda.now)
+
+    def _expired_certificates(self) -> tuple[str, ...]:
+        return tuple(self._certificates.expired.values())
 
     def wait_a_moment(self) -> None:
         """Serve the operator, and advance punctually, while one of its webhooks is called."""
@@ -182,8 +193,9 @@ class SimulatedTimeSimulation(ProcessSimulation):
                 clock.set(moment)
 
     def _next_stop(self) -> float:
-        """Return the time beyond which the next step may not go."""
-        return self.agenda.next_due
+        """Return the time beyond which the next step may not go. Steps shrink towards an expiry."""
+        left = self._certificates.next_expiry - BEGINS - self.agenda.now
+        return min(self.agenda.next_due, self.agenda.now + max(LATENESS * left, GRACE_S / 6))
 
     def _lateness(self) -> float:
         now = self.agenda.now
