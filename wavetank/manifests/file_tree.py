@@ -97,7 +97,7 @@ class FileTree:
             except OSError as error:
                 yield folder, str(error.strerror)
                 continue
-            below = []
+            below: list[str] = []
             for name in names:
                 path, is_link = os.path.join(folder, name), self._link_target(f"{real}/{name}")
                 if self.is_dir(path):
