@@ -6,7 +6,7 @@ A mechanical fix is applied to a copy of the manifests, which is then checked ag
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from attrs import define, evolve, field
 
@@ -46,12 +46,14 @@ def review_findings(
     manifests: Manifests,
     config: KubeConfig,
     verify: Severity | None = Severity.WARNING,
+    is_known: Callable[[ManifestFinding], bool] = lambda finding: False,
 ) -> list[ManifestFinding]:
     """Return the findings without repetitions and consequences, and with reviewed fixes.
 
-    ``verify``: the lowest severity whose fixes are simulated. With None, no fix is tried at all.
+    ``verify``: the lowest severity whose fixes are simulated. With None, no fix is tried at all,
+    as for a finding that ``is_known``.
     """
-    subjects, adviser = _Subjects(manifests), _Adviser(manifests, config, verify)
+    subjects, adviser = _Subjects(manifests), _Adviser(manifests, config, verify, is_known)
     return [adviser.advise(e, subjects.workload_of(e)) for e in _distinct(findings, subjects)]
 
 
@@ -105,6 +107,7 @@ class _Adviser:
     manifests: Manifests
     config: KubeConfig
     verify: Severity | None
+    is_known: Callable[[ManifestFinding], bool]
     counts: Counter[tuple[str, Severity]] = field(factory=Counter)
 
     def advise(self, finding: ManifestFinding, workload: Workload | None) -> ManifestFinding:
@@ -126,6 +129,8 @@ class _Adviser:
         return self._choose(evolve(finding, weight=weight), fixes and (*fixes, otherwise))
 
     def _choose(self, finding: ManifestFinding, fixes: tuple[Fix, ...]) -> ManifestFinding:
+        if self.is_known(finding):
+            return with_best_fix(finding, fixes, lambda fix: Trial(Effect.UNKNOWN))
         manifests, weight = self.manifests, lower_if_routine(finding, self.manifests).weight
         self.counts[finding.type.id, weight] += 1
         count = self.counts[finding.type.id, weight]

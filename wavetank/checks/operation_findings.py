@@ -58,7 +58,7 @@ from wavetank.invariants.statements import (
     facts_of,
     reasons_in,
 )
-from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
+from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
@@ -83,7 +83,7 @@ class _Wording:
 WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
     (OperationKind.DRAIN, "service_keeps_ready_pod_during_operations"): _Wording(
         DRAIN_OUTAGE,
-        "keep the Service's pods on several nodes, under a PodDisruptionBudget that spares one",
+        "run the Service's pods on several nodes, under a PodDisruptionBudget that keeps one",
         Severity.WARNING,
     ),
     (OperationKind.ROLLOUT, "service_keeps_ready_pod_during_operations"): _Wording(
@@ -294,6 +294,8 @@ def _adapt_to_evidence(outcome: OperationFailure, words: _Wording) -> _Wording:
     reasons = reasons_in(outcome.evidence)
     if words.type == DRAIN_BLOCKED:
         return BUDGET_WAITS_FOR_PODS if Reason.BUDGET_WAITS in reasons else BUDGET_WITHOUT_SCALE
+    if words.type == DRAIN_OUTAGE and [each.replicas for each in _backends(outcome)] == [1]:
+        return evolve(words, suggestion=f"run at least 2 replicas, and {ADD_BUDGET}")
     is_at_rest = outcome.plan.kind is OperationKind.REST
     allow = allow_unavailable(outcome.owner and getattr(outcome.owner.spec, "replicas", 0))
     if Reason.QUOTA in reasons:
@@ -350,10 +352,12 @@ def _blamed_fields(outcome: OperationFailure) -> tuple[str, ...]:
     """
     if isinstance(outcome.owner, Deployment):
         return (outcome.owner.spec.strategy.type,)
+    return tuple(each.kind for each in _backends(outcome))
+
+
+def _backends(outcome: OperationFailure) -> tuple[Workload, ...]:
     objects = Manifests(outcome.trace.config.objects)
     services = (
         each for each in objects.of_kind("Service") if kind_and_key_of(each) == outcome.about
     )
-    return tuple(
-        workload.kind for each in services for workload in selected_workloads(objects, each)
-    )
+    return tuple(workload for each in services for workload in selected_workloads(objects, each))

@@ -11,7 +11,7 @@ Unless the budget has a time limit, no result depends on the clock.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from math import inf
 
 from attrs import define, evolve, field, frozen
@@ -27,6 +27,7 @@ from wavetank.checks.hunt_options import (
     HuntOptions,
 )
 from wavetank.checks.isolated_trials import plan_trials
+from wavetank.checks.neighbourhood import AMBIENT_KINDS, neighbourhoods_of, only
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.partitions import is_large, partition_cluster
 from wavetank.checks.reproduction import reproduce_finding
@@ -55,7 +56,7 @@ from wavetank.inventory.kinds import (
     describe_unchecked_input,
     list_skipped_workloads,
 )
-from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.ordering import in_canonical_order
@@ -63,7 +64,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.deadlines import time_limit
 from wavetank.support.input_warnings import on_warning
-from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
+from wavetank.variants.restrictions import UNRESTRICTED
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
 EXCLUDED_FROM_HUNT = (CHURN, PODS_REJECTED, NO_VOLUME, TWO_SCALERS)
@@ -88,12 +89,16 @@ SECONDS_PER_POD = 0.5
 
 
 def run_static_checks(
-    manifests: Manifests, config: KubeConfig, ends: float = inf
+    manifests: Manifests, config: KubeConfig, ends: float = inf, part: Manifests | None = None
 ) -> Iterator[ManifestFinding]:
-    """Yield the findings that need no simulation. ``ends`` is a deadline on the monotonic clock."""
+    """Yield the findings that need no simulation. ``ends`` is a deadline on the monotonic clock.
+
+    Capacity is checked only for ``part``, if ``config`` was built from that.
+    """
+    part = part or manifests
     seconds = min(ends - time.monotonic(), STATIC_SECONDS)
     left = WorkLimit(seconds) if ends == inf else start_deadline(seconds)
-    about_room = (f for each in declared("CAPACITY_CHECKS") for f in each(manifests, config, left))
+    about_room = (f for each in declared("CAPACITY_CHECKS") for f in each(part, config, left))
     yield from (
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
@@ -171,6 +176,42 @@ class CheckResult:
         return not self.problems and bool(left_open or self.gaps)
 
 
+@frozen
+class CheckOptions:
+    """The arguments of :func:`check` that apply to any manifests. The time limit starts here."""
+
+    paths: tuple[str, ...]
+    budget: str | HuntBudget | None = None
+    seed: int = 0
+    conditions: HuntOptions = DEFAULT_HUNT_OPTIONS
+    on_progress: Callable[[HuntProgress], None] = lambda progress: None
+    jobs: int = 1
+    all_traces: bool = True
+    verify_notes: bool = False
+    began: float = field(factory=lambda: time.monotonic())
+
+    @property
+    def is_custom(self) -> bool:
+        """Whether the user has set up the hunt."""
+        return bool(loaded_extensions()) or self.conditions != DEFAULT_HUNT_OPTIONS
+
+    @property
+    def limit(self) -> HuntBudget:
+        """The budget, or the default number of steps."""
+        default = HuntBudget(steps=THOROUGH_STEPS if self.is_custom else DEFAULT_STEPS)
+        return default if self.budget is None else HuntBudget.parse(self.budget)
+
+    @property
+    def ends(self) -> float:
+        """The deadline on the monotonic clock."""
+        return self.began + (inf if self.limit.seconds is None else self.limit.seconds)
+
+    def empty_result(self, why: str = "") -> CheckResult:
+        """Return the result of checking nothing. With a reason, it is undecided."""
+        no_hunt = HuntResult(MANIFESTS_WORLD, self.seed, self.limit, None, 0, 0, 0.0, ())
+        return CheckResult(self.paths, Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
+
+
 def check(
     paths: Sequence[str],
     *,
@@ -195,36 +236,58 @@ def check(
 
     An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
-    is_custom = bool(loaded_extensions()) or conditions != DEFAULT_HUNT_OPTIONS
-    default = HuntBudget(steps=THOROUGH_STEPS if is_custom else DEFAULT_STEPS)
-    limit = default if budget is None else HuntBudget.parse(budget)
-    ends = time.monotonic() + (inf if limit.seconds is None else limit.seconds)
-    no_hunt = HuntResult(MANIFESTS_WORLD, seed, limit, None, 0, 0, 0.0, ())
+    options = CheckOptions(
+        tuple(paths), budget, seed, conditions, on_progress, jobs, all_traces, verify_notes
+    )
+    limit = options.limit
     with time_limit(limit.seconds) as reading:
         with on_warning(lambda message: None):  # they become findings
             manifests = in_canonical_order(with_stand_ins(read_manifests(paths)))
         upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
         releases = list(plan_releases(upgrade.old, manifests, apply_with)) if upgrade else []
-        manifests = as_installed(with_surroundings(upgrade) if upgrade else manifests)
-        config, made_up = build_kube_config(manifests)
+        manifests = with_surroundings(upgrade) if upgrade else manifests
     if reading.passed:
         why = f"the manifests were not read within the limit of {limit}; increase --timeout"
-        return CheckResult(tuple(paths), Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
-    config = conditions.of(with_short_jobs(config))
-    restrictions = conditions.restrictions
+        return options.empty_result(why)
+    checked = check_manifests(manifests, options, upgrades=releases)
+    return evolve(checked, upgrade=upgrade.summary if upgrade else "")
+
+
+def check_manifests(
+    manifests: Manifests,
+    options: CheckOptions,
+    *,
+    upgrades: Iterable[Upgrade] = (),
+    focus: Collection[str] | None = None,
+    is_known: Callable[[ManifestFinding], bool] = lambda finding: False,
+    inject_faults: bool = True,
+) -> CheckResult:
+    """Check manifests that have their stand-ins and are in canonical order. Raises ``BadInput``.
+
+    - ``focus``: kind and key of the only objects to simulate, with what they need. Static checks
+      always see all objects.
+    - ``is_known``: whether a finding will not be printed, and so needs no trace and no tried fix.
+    """
+    manifests = part = as_installed(manifests)
+    if focus is not None:
+        part = only(manifests, neighbourhoods_of(manifests).around(focus))
+    config, made_up = build_kube_config(part)
+    config, limit = options.conditions.of(with_short_jobs(config)), options.limit
+    restrictions = options.conditions.restrictions
     # Reject unknown names before any time is spent.
     evolve(restrictions, start_converged=False).apply(layer_named(MANIFESTS_WORLD), config)
-    work = _Check(manifests, config, no_hunt, ends, restrictions, on_progress, all_traces)
+    work = _Check(manifests, part, config, options, is_known, options.empty_result().result)
+    has_work = focus is None or options.is_custom or any(map(pod_of, part.objects))
     try:
         work.check_statically()
         work.run_experiments()
-        if not work.not_hunted:
-            work.simulate_operations(1 if loaded_extensions() else jobs)
-        for each in releases:
+        if has_work and not work.not_hunted:
+            work.simulate_operations(1 if loaded_extensions() else options.jobs)
+        for each in upgrades:
             work.simulate_upgrade(each)
-        work.try_fixes(Severity.NOTE if verify_notes else Severity.WARNING)
-        if not work.not_hunted:
-            work.hunt(is_custom)
+        work.try_fixes(Severity.NOTE if options.verify_notes else Severity.WARNING)
+        if has_work and inject_faults and not work.not_hunted:
+            work.hunt(options.is_custom)
     except KeyboardInterrupt:
         work.result = evolve(work.result, interrupted=True)
     reviewed = work.reviewed or review_findings(work.causes, manifests, config, None)
@@ -232,9 +295,9 @@ def check(
         reviewed.append(_report_timeout(limit))
     graded = [lower_if_routine(cause, manifests) for cause in reviewed]
     causes = restate_for_custom_kinds(graded, manifests)
-    traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in work.result.traces)
+    traces = tuple(evolve(trace, manifests=options.paths) for trace in work.result.traces)
     return CheckResult(
-        tuple(paths),
+        options.paths,
         manifests,
         work.config,
         made_up,
@@ -243,21 +306,19 @@ def check(
         list_skipped_workloads(manifests, SIMULATED_KINDS),
         work.not_hunted,
         work.days,
-        upgrade=upgrade.summary if upgrade else "",
     )
 
 
 @define
 class _Check:
-    """The phases of one check, and their results so far. ``ends`` is on the monotonic clock."""
+    """The phases of one check, and their results so far. ``part`` is what is simulated."""
 
     manifests: Manifests
+    part: Manifests
     config: KubeConfig
+    options: CheckOptions
+    is_known: Callable[[ManifestFinding], bool]
     result: HuntResult
-    ends: float
-    restrictions: Restrictions
-    on_progress: Callable[[HuntProgress], None]
-    all_traces: bool
     causes: list[ManifestFinding] = field(factory=list)
     reviewed: list[ManifestFinding] = field(factory=list)
     days: OperationsResult = OperationsResult()
@@ -266,7 +327,8 @@ class _Check:
 
     def _share(self, part: float) -> float | None:
         """Return this part of the remaining seconds, or None if there is no time limit."""
-        return None if self.ends == inf else max(self.ends - time.monotonic(), 0.1) * part
+        ends = self.options.ends
+        return None if ends == inf else max(ends - time.monotonic(), 0.1) * part
 
     def _collect(self, findings: Iterator[ManifestFinding], seconds: float | None) -> None:
         """Keep the findings that are produced within this time."""
@@ -276,39 +338,56 @@ class _Check:
         self.is_cut_short |= end.passed
 
     def check_statically(self) -> None:
-        self.not_hunted = why_not_simulated(self.manifests)
+        explain = why_not_simulated if self.part is self.manifests else describe_excess_pods
+        self.not_hunted = explain(self.part)
         seconds = self._share(1)
-        findings = run_static_checks(self.manifests, self.config, self.ends)
+        findings = run_static_checks(self.manifests, self.config, self.options.ends, self.part)
         self._collect(findings, seconds and seconds + GRACE_SECONDS)
 
     def run_experiments(self) -> None:
         """Confirm the suspected findings, and reproduce the first findings of each type."""
-        simulated = _simulate_checks(self.manifests, self.config)
-        confirmed = adjust_for_generated_nodes(simulated, self.manifests)
+        confirmed = adjust_for_generated_nodes(self._simulate_checks(), self.manifests)
         self._collect(confirmed, self._share(EXPERIMENT_SHARE))
         places: dict[tuple[str, Severity], list[int]] = {}
         for place, cause in enumerate(self.causes):
             weight = lower_if_routine(cause, self.manifests).weight
-            if self.all_traces or weight is not Severity.NOTE:
+            is_shown = self.options.all_traces or weight is not Severity.NOTE
+            if is_shown and self._is_in_focus(cause) and not self.is_known(cause):
                 places.setdefault((cause.name, weight), []).append(place)
         with time_limit(self._share(EXPERIMENT_SHARE)), hang_watchdog():
             for nth in range(MAX_REPRODUCED):
                 for place in (alike[nth] for alike in places.values() if nth < len(alike)):
                     self.causes[place] = reproduce_finding(self.causes[place], self.config)
 
+    def _simulate_checks(self) -> Iterator[ManifestFinding]:
+        """Yield the suspected findings that experiments confirm, then the simulated checks."""
+        for suspect in declared("CONFIRMED_CHECKS"):
+            suspected = filter(self._is_in_focus, suspect(self.manifests))
+            tried = (reproduce_finding(cause, self.config) for cause in suspected)
+            yield from (cause for cause in tried if cause.shown is not None)
+        for simulate in declared("SIMULATED_CHECKS"):
+            yield from simulate(self.part, self.config)
+
+    def _is_in_focus(self, finding: ManifestFinding) -> bool:
+        if self.part is self.manifests or finding.experiment is None:
+            return True
+        objects = (obj for obj in finding.experiment.objects if obj.kind not in AMBIENT_KINDS)
+        names = {finding.about, *map(kind_and_key_of, objects)}
+        return any(kind_and_key_of(obj) in names for obj in self.part.objects)
+
     def simulate_operations(self, jobs: int) -> None:
         """Simulate the routine operations, and then rollouts under traffic."""
-        manifests, config = self.manifests, self.config
+        manifests, config = self.part, self.config
         has_time = (self.result.budget.seconds or 0) >= SECONDS_PER_POD * estimate_pods(config)
         self.days = simulate_operations(
             config,
             self._share(OPERATIONS_SHARE),
-            self.on_progress,
+            self.options.on_progress,
             plan_trials(manifests, config),
             partition_cluster(manifests, config) if is_large(config) and not has_time else (),
-            builtin_only=self.restrictions != UNRESTRICTED,
+            builtin_only=self.options.conditions.restrictions != UNRESTRICTED,
             jobs=jobs,
-            all_traces=self.all_traces,
+            all_traces=self.options.all_traces,
         )
         self.is_cut_short |= not self.days.is_whole
         merged = merge_findings(self.causes, self.days.outcomes)
@@ -328,35 +407,30 @@ class _Check:
     def try_fixes(self, lowest: Severity) -> None:
         """Review the findings, and simulate the fixes of those with at least this severity."""
         with time_limit(self._share(EXPERIMENT_SHARE)), hang_watchdog():
-            self.reviewed = review_findings(self.causes, self.manifests, self.config, lowest)
+            self.reviewed = review_findings(
+                self.causes, self.manifests, self.config, lowest, self.is_known
+            )
 
     def hunt(self, is_custom: bool) -> None:
         """Inject faults. ``is_custom``: whether the user has set up the hunt."""
         excluded = {each.about for each in self.causes if each.is_a(*EXCLUDED_FROM_HUNT)}
         objects = tuple(o for o in self.config.objects if kind_and_key_of(o) not in excluded)
         self.config, self.not_hunted = restrict_hunt(
-            evolve(self.config, objects=objects), self.restrictions, self._share(1)
+            evolve(self.config, objects=objects),
+            self.options.conditions.restrictions,
+            self._share(1),
         )
         if self.not_hunted:
             return
         limit = self.result.budget
         budget = evolve(limit, seconds=self._share(1))
-        found = run_hunt(self.config, budget, self.result.seed, self.on_progress, is_custom)
+        found = run_hunt(self.config, budget, self.result.seed, self.options.on_progress, is_custom)
         self.result = found or self.result
         if not (self.result.episodes or self.result.interrupted):
             self.not_hunted = (
                 f"fault injection did not complete a run within the limit of {limit}; increase "
                 "--timeout"
             )
-
-
-def _simulate_checks(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
-    """Yield the suspected findings that their experiments confirm, then the simulated checks."""
-    for suspect in declared("CONFIRMED_CHECKS"):
-        tried = (reproduce_finding(cause, config) for cause in suspect(manifests))
-        yield from (cause for cause in tried if cause.shown is not None)
-    for simulate in declared("SIMULATED_CHECKS"):
-        yield from simulate(manifests, config)
 
 
 def _report_timeout(limit: HuntBudget) -> ManifestFinding:

@@ -41,7 +41,9 @@ class Edit:
         if self.value is None:
             return f"removing {name}"
         text = self.value if isinstance(self.value, str) else json.dumps(self.value)
-        return f"setting {name}" + f" to {text}" * (len(text) <= 60)
+        return (
+            f"setting {name}" + f" to {text}" * (len(text) <= 60) + " in the cluster" * self.is_live
+        )
 
 
 def _assign(data: Any, path: Sequence[str], value: Any) -> Any:
