@@ -26,14 +26,56 @@ class Document:
     item: Located
     place: SourceLocation
 
-    def get(self, path: str, default: Any = "") -> Any:
-        """Return the value at a dotted path, or ``default`` if it is unset or of another type."""
+    @classmethod
+    def of(cls, data: Mapping[str, Any], place: SourceLocation) -> Document:
+        """Return plain data as a document whose fields are all at ``place``."""
+        return cls(relocate(data, None, place.line), place)
+
+    def _node(self, path: str, of_type: type) -> Located | None:
         found: Any = self.item
         for name in path.split("."):
             found = found.value.get(name) if found and isinstance(found.value, dict) else None
-        return found.plain() if found and isinstance(found.value, type(default)) else default
+        return found if found and isinstance(found.value, of_type) else None
 
-    @property
+    def get(self, path: str, default: Any = "") -> Any:
+        """Return the value at a dotted path, or ``default`` if it is unset or of another type."""
+        found = self._node(path, type(default))
+        return found.plain() if found else default
+
+    def part(self, path: str) -> Document:
+        """Return the mapping at a dotted path, which is empty if there is none."""
+        return Document(self._node(path, dict) or Located({}, self.item.line), self.place)
+
+    def each(self, path: str) -> list[Document]:
+        """Return the mappings in the list at a dotted path."""
+        items = found.value if (found := self._node(path, list)) else ()
+        return [Document(each, self.place) for each in items if isinstance(each.value, dict)]
+
+    def moved_to(self, place: SourceLocation, like: Located | None = None) -> Document:
+        """Return it at another location, with the lines that its fields have in ``like``."""
+        return Document(relocate(self.item.plain(), like, place.line), place)
+
+    def with_metadata(self, name: str, value: Any) -> Document:
+        """Return it with a field of its metadata set, or removed if the value is empty."""
+        if (metadata := self._node("metadata", dict)) is None:
+            return self
+        fields = dict(metadata.value)
+        old = fields.pop(name, None)
+        fields |= {name: relocate(value, old, metadata.line)} if value else {}
+        item = self.item.value | {"metadata": Located(fields, metadata.line)}
+        return Document(Located(item, self.item.line), self.place)
+
+    def in_namespace(self, namespace: str) -> Document:
+        """Return it in this namespace, unless it names one or is cluster-scoped."""
+        is_placed = not namespace or not self.namespace or self.get("metadata.namespace")
+        return self if is_placed else self.with_metadata("namespace", namespace)
+
+    @cached_property
+    def key(self) -> tuple[str, str, str]:
+        """What identifies it in a cluster."""
+        return self.kind, self.namespace, self.name
+
+    @cached_property
     def kind(self) -> str:
         """The kind with its API group, unless that is built in: ``Website.example.com``."""
         kind, group = self.get("kind"), self.get("apiVersion").rpartition("/")[0]

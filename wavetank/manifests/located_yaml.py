@@ -146,6 +146,10 @@ class Located:
         """Return the line of the field at ``path`` (``spec.ports[0].name``), or its nearest
         parent.
         """
+        return self.find(path)[0].line
+
+    def find(self, path: str) -> tuple[Located, str]:
+        """Return the field at ``path`` or its nearest parent, and the rest of the path."""
         current, rest = self, path
         while rest:
             if rest.startswith("[") and isinstance(current.value, list):
@@ -169,7 +173,7 @@ class Located:
                 current = current.value[key]
             else:
                 break
-        return current.line
+        return current, rest
 
 
 Warn = Callable[[ReaderWarning], object]

@@ -31,7 +31,7 @@ from wavetank.manifests.located_yaml import (
 )
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.manifests.unmodelled_kinds import may_create_pods
-from wavetank.manifests.unread import Unread
+from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.conversion import to_kept
@@ -112,6 +112,8 @@ class Manifests:
     - ``resources``: every object whose kind is not built in, as it is written.
     - ``stand_ins``, ``problems``: what adapters have made of these (``adapters/translation.py``).
     - ``unread``: the releases that were not rendered, and the invalid documents.
+    - ``elsewhere``: by title, the objects of releases that are checked separately, but may run in
+      the same cluster.
     """
 
     objects: tuple[KubeObject, ...]
@@ -128,6 +130,7 @@ class Manifests:
     stand_ins: tuple[StandIn, ...] = field(default=(), kw_only=True)
     problems: tuple[tuple[Resource, Problem], ...] = field(default=(), kw_only=True)
     unread: tuple[Unread, ...] = field(default=(), kw_only=True)
+    elsewhere: dict[str, SourceLocation] = field(factory=dict, kw_only=True, repr=False)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
@@ -138,6 +141,10 @@ class Manifests:
 
     def unread_source(self, kind: str, namespace: str, name: str = "") -> Unread | None:
         """Return unread input that may contain such an object. An empty argument matches any."""
+        for key in (f"{namespace}/{name}", f"{current_namespace()}/{name}", name):
+            if place := self.elsewhere.get(f"{kind} {key}"):
+                title = place.release or f"file {place.file}"
+                return Unread(title, "it is checked separately", place, obstacle=Obstacle.EXCLUDED)
         return next((each for each in self.unread if each.may_supply(kind, namespace, name)), None)
 
     @property

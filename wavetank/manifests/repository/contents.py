@@ -1,0 +1,131 @@
+"""What a repository holds: releases, and the environments in which they run together."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from functools import cached_property
+
+from attrs import evolve, frozen
+
+from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.located_yaml import ReaderWarning
+from wavetank.manifests.read import Manifests, read_documents
+from wavetank.manifests.unread import Obstacle, Unread
+
+PLACEHOLDER = re.compile(
+    r"\$[{(]?[A-Za-z_]|\{\{|#\{|<[\w #:/.-]+>|__[A-Z]\w*__|%\w+%|ENC\[|[.-]invalid\b"
+    r"|\b(op|vault|ref\+\w+)://|(?i:change|replace)[-_ ]?(?i:me|with)|PLACEHOLDER|YOUR_"
+    r"|^[A-Z]+(_[A-Z0-9]+)+$"
+)
+"""Marks a value that a script or a tool replaces before the manifest is applied."""
+
+VALUES_FIX = "if the chart needs values, pass --values CHART=FILE"
+RENDER_FIX = "render it into a file, and --exclude its source"
+
+_LACKS_A_PART = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
+
+
+@frozen(eq=False)
+class Release:
+    """What one tool installs in one go.
+
+    - ``name``: such as ``HelmRelease shop/web``, ``chart charts/web`` or ``directory k8s``.
+    - ``unread``: the parts that were not rendered, or the release itself.
+    - ``tool``: ``helm``, ``argocd``, ``flux``, or "" if unknown.
+    - ``cluster``: its destination, unless that is the cluster of whatever deploys it.
+    - ``is_literal``: the user named these files, so no placeholder in them is excused.
+    - ``may_lack_values``: it comes from a chart whose real values are not all known.
+    """
+
+    name: str
+    documents: tuple[Document, ...] = ()
+    unread: tuple[Unread, ...] = ()
+    warnings: tuple[ReaderWarning, ...] = ()
+    tool: str = ""
+    cluster: str = ""
+    is_literal: bool = False
+    may_lack_values: bool = False
+
+    @cached_property
+    def digest(self) -> str:
+        """Changes with its content, but not with comments, layout or order."""
+        skipped = sorted(each.digest for each in self.unread)
+        return digest_of(*sorted(each.text for each in self.documents), *skipped)
+
+    def judge(self, invalid: Unread) -> Unread:
+        """Return an invalid document as skipped, if the invalid value is not the final one."""
+        place = invalid.place
+        node, rest = place.tree.find(place.path) if place.tree else (None, "")
+        value = "" if rest or node is None or node.value is None else node.value
+        if isinstance(value, dict | list):
+            parts = value.values() if isinstance(value, dict) else value
+            values = [each.value or "" for each in parts if isinstance(each.value, str | None)]
+        else:
+            values = [str(value)]
+        if any(map(PLACEHOLDER.search, values)):
+            fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
+            if self.is_literal:
+                return evolve(invalid, fix=fix, message=f"{invalid.message}; {fix}")
+            return evolve(invalid, obstacle=Obstacle.UNAVAILABLE, fix=fix)
+        if self.may_lack_values and node and any(map(_LACKS_A_PART.search, values)):
+            return evolve(invalid, obstacle=Obstacle.FAILED, fix=VALUES_FIX)
+        return invalid
+
+
+@frozen(eq=False)
+class Environment:
+    """Releases that run in one cluster.
+
+    ``neighbours`` are the other releases of the repository that may run there too.
+    """
+
+    name: str
+    releases: tuple[Release, ...]
+    neighbours: tuple[Release, ...] = ()
+
+    @property
+    def digest(self) -> str:
+        """Changes with the content of any of its releases."""
+        return digest_of(*sorted(each.digest for each in self.releases))
+
+    def manifests(self) -> Manifests:
+        """Decode its objects. Invalid ones are listed in ``unread``.
+
+        If several releases define an object, such as a Namespace, the last one counts.
+        """
+        owners = {d.key: each for each in self.releases for d in each.documents}
+        documents = [
+            document
+            for each in self.releases
+            for document in each.documents
+            if owners[document.key] is each or not document.get("metadata.name")
+        ]
+        found = read_documents(documents, keep_going=True)
+        by_title = {each.title: owners[each.key] for each in documents}
+        invalid = (by_title[each.title].judge(each) for each in found.unread)
+        written = dict.fromkeys(warning for each in self.releases for warning in each.warnings)
+        return evolve(
+            found,
+            files=len({each.place.file for each in documents}),
+            warnings=(*written, *found.warnings),
+            unread=(*_unread_of(self.releases), *invalid),
+            elsewhere={d.title: d.place for each in self.neighbours for d in each.documents},
+        )
+
+
+@frozen
+class Repository:
+    """All environments of the input. ``passed_over`` lists the files that are not manifests."""
+
+    environments: tuple[Environment, ...]
+    passed_over: tuple[str, ...] = ()
+
+    @property
+    def unread(self) -> tuple[Unread, ...]:
+        """All that was not rendered or parsed."""
+        return _unread_of(release for each in self.environments for release in each.releases)
+
+
+def _unread_of(releases: Iterable[Release]) -> tuple[Unread, ...]:
+    return tuple(dict.fromkeys(each for release in releases for each in release.unread))

@@ -1,0 +1,107 @@
+"""Follows the objects that deploy further releases, such as an Application or a HelmRelease."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+
+from attrs import evolve
+
+from wavetank.manifests.adapters import adapter_for
+from wavetank.manifests.documents import Document
+from wavetank.manifests.repository.application_sets import render_application_set
+from wavetank.manifests.repository.argo_cd import render_application
+from wavetank.manifests.repository.contents import RENDER_FIX, Release
+from wavetank.manifests.repository.flux import render_helm_release, render_kustomization
+from wavetank.manifests.repository.renderer import NotRendered
+from wavetank.manifests.repository.sources import KnownObjects, NotYetKnown
+from wavetank.manifests.repository.workspace import Draft, Workspace
+from wavetank.manifests.unread import Obstacle, Unread
+
+MAX_DEPTH = 12
+"""Releases that deploy releases end here, since a chart can generate ever new Applications."""
+
+
+def _unsupported(draft: Draft, owner: Document, _known: KnownObjects) -> None:
+    obstacle = draft.space.renderer.remote("").obstacle
+    raise NotRendered(f"what a {owner.kind} installs is not rendered", RENDER_FIX, obstacle)
+
+
+DEPLOYERS: dict[str, Callable[[Draft, Document, KnownObjects], None]] = {
+    "Kustomization.kustomize.toolkit.fluxcd.io": render_kustomization,
+    "HelmRelease.helm.toolkit.fluxcd.io": render_helm_release,
+    "Application.argoproj.io": render_application,
+    "ApplicationSet.argoproj.io": render_application_set,
+    "App.kappctrl.k14s.io": _unsupported,
+    "GitRepo.fleet.cattle.io": _unsupported,
+    "HelmChart.helm.cattle.io": _unsupported,
+    "HelmRelease.helm.fluxcd.io": _unsupported,
+    "Release.helm.crossplane.io": _unsupported,
+    "ResourceSet.fluxcd.controlplane.io": _unsupported,
+    "Subscription.operators.coreos.com": _unsupported,
+    "Template.template.openshift.io": _unsupported,
+}
+
+
+def is_deployer(document: Document) -> bool:
+    """Return whether an object stands for a release. In a cluster dump, that is already there."""
+    kind = document.kind
+    return kind in DEPLOYERS and not document.get("metadata.uid") and adapter_for(kind) is None
+
+
+def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
+    """Return a release and all that it deploys, and the real paths of the files that those use."""
+    clusters: dict[str, KnownObjects] = {}
+    releases: list[Release] = []
+    used: set[str] = set()
+    seen: set[object] = set()
+    queue: deque[tuple[Document, Release, int]] = deque()
+
+    def add(release: Release, depth: int) -> None:
+        known = clusters.setdefault(release.cluster, KnownObjects(space))
+        known.objects |= {each.title: each for each in release.documents}
+        for each in filter(is_deployer, release.documents):
+            if (key := (release.cluster, each.key, each.part("spec").text)) not in seen:
+                seen.add(key)
+                queue.append((each, release, depth + 1))
+        releases.append(_with_objects_to_check(space, release))
+
+    add(root, 0)
+    waiting = 0
+    while queue:
+        owner, parent, depth = entry = queue.popleft()
+        known = clusters[parent.cluster]
+        known.can_wait = waiting <= len(queue)
+        draft = Draft(space, owner.title, owner.place, cluster=parent.cluster, inputs=[owner.text])
+        draft.may_lack_values = parent.may_lack_values
+        space.renderer.on_progress(f"rendering {owner.title}")
+        try:
+            with draft.attempt():
+                if depth > MAX_DEPTH:
+                    raise NotRendered(f"releases are nested more than {MAX_DEPTH} levels deep")
+                DEPLOYERS[owner.kind](draft, owner, known)
+        except NotYetKnown:
+            queue.append(entry)
+            waiting += 1
+            continue
+        if space.excludes_title(owner.title) or space.excludes(owner.place.file):
+            draft.unread = [evolve(each, obstacle=Obstacle.EXCLUDED) for each in draft.unread]
+        if any(d.kind in ("ConfigMap", "Secret") or "fluxcd" in d.kind for d in draft.documents):
+            waiting = 0
+        used |= draft.used
+        add(draft.finish(), depth)
+    return releases, used
+
+
+def _with_objects_to_check(space: Workspace, release: Release) -> Release:
+    """Remove the objects that stand for releases, and those that the user has excluded."""
+    kept, unread = [], list(release.unread)
+    for each in release.documents:
+        if is_deployer(each):
+            continue
+        if space.excludes_title(each.title) or space.excludes(each.place.file):
+            found = Unread(each.title, "it is excluded", each.place, "", each.namespace, True)
+            unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
+        else:
+            kept.append(each)
+    return evolve(release, documents=tuple(kept), unread=tuple(unread))

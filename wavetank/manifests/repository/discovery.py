@@ -1,0 +1,307 @@
+"""Finds the roots of a repository: the charts, kustomizations and files that nothing else uses."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+from attrs import evolve, frozen
+
+from wavetank.manifests.file_tree import SUFFIXES, FileTree
+from wavetank.manifests.files import read_texts
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.repository.contents import VALUES_FIX, Release, Repository
+from wavetank.manifests.repository.deployers import follow, is_deployer
+from wavetank.manifests.repository.grouping import (
+    Root,
+    group_roots,
+    join_files,
+    separate_alternatives,
+)
+from wavetank.manifests.repository.helm import is_part_of_chart, local_dependencies, render_chart
+from wavetank.manifests.repository.kustomize import FILE_NAMES, Build
+from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered
+from wavetank.manifests.repository.renderer import NotRendered, Renderer
+from wavetank.manifests.repository.substitution import substitute_known
+from wavetank.manifests.repository.workspace import Draft, Workspace
+from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.support.bundled_files import resolve_bundled
+from wavetank.support.errors import BadInput
+
+_DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
+_ASIDE = re.compile(
+    r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|\.?archived?|\.github)(/|$)"
+)
+_VALUES = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
+_OTHER_TOOL = re.compile(r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$")
+_TEMPLATE_FILE = re.compile(r"\.ya?ml\.(j2|jinja2?|tpl|tmpl|gotmpl|template|erb|in|envsubst)$")
+
+
+def read_repository(
+    paths: Sequence[str], renderer: Renderer | None = None, tree: FileTree | None = None
+) -> Repository:
+    """Read and render files and directories. ``-`` is standard input.
+
+    ``tree`` is another revision, in which a path need not exist. Otherwise that is ``BadInput``.
+    """
+    given = tuple(p if p == "-" else str(resolve_bundled(Path(p))) for p in paths)
+    space = Workspace(given, tree or FileTree(), renderer or Renderer())
+    survey = _Survey(space)
+    for name, path in zip(paths, given, strict=True):
+        if path != "-" and space.tree.is_dir(path):
+            survey.add_directory(path)
+        elif space.tree.is_file(path) and survey.add_marker(path):
+            survey.tops.append(os.path.dirname(path) or ".")
+        elif tree is None:
+            survey.texts += read_texts(name)
+        elif tree.is_file(path):
+            survey.texts.append((name, space.text(path)))
+    return Repository(group_roots(survey.roots()), tuple(dict.fromkeys(space.passed_over)))
+
+
+@frozen
+class _Candidate:
+    """A possible root, which is none if another root deploys all its ``markers``.
+
+    ``render`` gets the markers that are left.
+    """
+
+    path: str
+    markers: tuple[str, ...]
+    render: Callable[[Sequence[str]], list[Root]]
+    may_deploy: bool
+
+
+class _Survey:
+    """The files of the input by their role. Charts and kustomizations are their marker files."""
+
+    def __init__(self, space: Workspace) -> None:
+        self.space, self.real = space, space.tree.resolve
+        self.tops: list[str] = []
+        self.texts: list[tuple[str, str]] = []
+        self.charts: list[str] = []
+        self.kustomizations: list[str] = []
+        self.foreign: list[str] = []
+        self.unread: list[Unread] = []
+        self.in_builds: set[str] = set()
+        self.seen: set[str] = set()
+
+    def add_marker(self, path: str) -> bool:
+        """Add a file if it marks a chart or a kustomization, and return whether it does."""
+        name = os.path.basename(path)
+        if name == "Chart.yaml":
+            self.charts.append(path)
+        elif name in FILE_NAMES:
+            with suppress(BadInput):
+                if is_deployer(self.space.settings(path)):
+                    return False
+            self.kustomizations.append(path)
+        return name == "Chart.yaml" or name in FILE_NAMES
+
+    def add_directory(self, top: str) -> None:
+        """Add the files below a directory."""
+        self.tops.append(top)
+        found = [(os.path.normpath(p), why) for p, why in self.space.tree.walk(top, self._includes)]
+        charts = [p[:-10] for p, _ in found if os.path.basename(p) == "Chart.yaml"]
+        for path, problem in sorted(found):
+            if any(path.startswith(c) and is_part_of_chart(path[len(c) :]) for c in charts):
+                continue
+            is_foreign = _OTHER_TOOL.search(f"/{path}") or _TEMPLATE_FILE.search(path)
+            is_input = problem or is_foreign or path.endswith((*SUFFIXES, *FILE_NAMES))
+            if not is_input or os.path.abspath(path) in self.seen or not self._includes(path):
+                continue
+            self.seen.add(os.path.abspath(path))
+            if problem:
+                error = BadInput(f"{path}: cannot be read: {problem}")
+                self.unread.append(Unread.of_error(path, error))
+            elif not self.add_marker(path):
+                (self.foreign if is_foreign else self.space.files).append(path)
+
+    def _includes(self, path: str) -> bool:
+        if is_excluded := self.space.excludes(path):
+            self._leave_out(os.path.normpath(path), "it is excluded")
+        return not is_excluded
+
+    def _leave_out(self, path: str, reason: str) -> None:
+        found = Unread(f"path {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
+        self.unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
+
+    def _is_top(self, folder: str) -> bool:
+        return self.real(folder) in map(self.real, self.tops)
+
+    def _is_aside(self, folder: str) -> bool:
+        return all(_ASIDE.search(os.path.relpath(folder, top)) for top in self.tops)
+
+    def _content(self, path: str) -> bytes:
+        try:
+            return self.space.tree.read(path)
+        except BadInput:  # it is reported when its release is rendered
+            return b""
+
+    def roots(self) -> list[Root]:
+        """Render all roots. Those that may deploy others come first, to save rendering those."""
+        candidates = [*self._kustomizations(), *self._charts(), *self._directories()]
+        candidates.sort(key=lambda c: (not c.may_deploy, not self._is_entry(c), c.path.count("/")))
+        done: dict[_Candidate, tuple[list[str], list[Root], set[str]]] = {}
+
+        def render(each: _Candidate) -> None:
+            others = [used for other, (_, _, used) in done.items() if other is not each]
+            left = [m for m in each.markers if not any(self.real(m) in used for used in others)]
+            if each.markers and not left:
+                done.pop(each, None)
+            elif each not in done or left != done[each][0]:
+                self.space.renderer.on_progress(f"rendering {each.path}")
+                followed = [(r, *follow(self.space, r.releases[0])) for r in each.render(left)]
+                roots = [evolve(root, releases=tuple(releases)) for root, releases, _ in followed]
+                done[each] = left, roots, {path for _, _, used in followed for path in used}
+
+        for each in (*candidates, *candidates, *candidates):  # a later root may deploy an earlier
+            render(each)
+        found = sorted((r for _, roots, _ in done.values() for r in roots), key=lambda r: r.path)
+        used = self.in_builds.union(*(used for _, _, used in done.values()))
+        rest = join_files("other files", list(self._foreign_files(used)))
+        unused = (e for e in self.unread if e.message or self.real(e.place.file) not in used)
+        # Nothing says where these would be installed, so they excuse no missing object.
+        unread = tuple(evolve(e, is_invalid=True) for e in dict.fromkeys((*unused, *rest.unread)))
+        if not found:
+            return [Root(self.space.paths[0], (evolve(rest, unread=unread),))]
+        extra = (evolve(rest, unread=unread),) if unread else ()
+        return [evolve(found[0], releases=(*found[0].releases, *extra)), *found[1:]]
+
+    def _is_entry(self, candidate: _Candidate) -> bool:
+        return bool(re.search(r"flux|cluster|bootstrap|root", candidate.path))
+
+    def _foreign_files(self, used: set[str]) -> Iterator[Release]:
+        for path in (each for each in self.foreign if self.real(each) not in used):
+            content = self._content(path)
+            if _OTHER_TOOL.search(f"/{path}"):
+                yield unrendered(path, "Jsonnet, Helmfile and Fleet are not rendered", content)
+            elif re.search(rb"(?m)^apiVersion: *(v1\s|\S+/)", content):
+                yield unrendered(path, "an unrendered template, not a manifest", content)
+
+    def _draft(self, kind: str, marker: str) -> Draft:
+        name = f"{kind} {os.path.dirname(marker) or '.'}"
+        return Draft(self.space, name, SourceLocation(marker, 1, 1))
+
+    def _kustomizations(self) -> Iterator[_Candidate]:
+        drafts = {marker: self._draft("kustomization", marker) for marker in self.kustomizations}
+        bases: set[str] = set()
+        for marker, draft in drafts.items():
+            folder = os.path.dirname(marker) or "."
+            with draft.attempt():
+                Build(draft, folder)
+            self.in_builds |= draft.used - {self.real(marker)}
+            if not self._is_aside(folder):
+                bases |= draft.used - {self.real(marker)}
+        for marker, draft in drafts.items():
+            folder = os.path.dirname(marker) or "."
+            is_base = self.real(marker) in (self.in_builds if self._is_aside(folder) else bases)
+            if not draft.unread and self.space.settings(marker).get("kind") == "Component":
+                self._leave_out(marker, "no kustomization uses this component")
+            elif not is_base or self._is_top(folder):
+                deploys = any(_DEPLOYS.search(e) for e in draft.inputs if isinstance(e, bytes))
+                yield _Candidate(folder, (marker,), partial(self._build, folder), deploys)
+
+    def _build(self, folder: str, markers: Sequence[str]) -> list[Root]:
+        draft = self._draft("kustomization", markers[0])
+        with draft.attempt():
+            draft.namespace = self.space.settings(markers[0]).get("namespace")
+            draft.add(Build(draft, folder).run())
+        is_placed = any(each.get("metadata.namespace") for each in draft.documents)
+        is_separate = self._is_aside(folder) or not (is_placed or self._is_top(folder))
+        return [Root(folder, (draft.finish(),), is_separate)]
+
+    def _charts(self) -> Iterator[_Candidate]:
+        space, parts = self.space, set()
+        for marker in self.charts:
+            with suppress(BadInput, NotRendered):  # it is reported when the chart is rendered
+                local = local_dependencies(space, os.path.dirname(marker) or ".")
+                parts |= {self.real(f"{each}/Chart.yaml") for each in local.values()}
+                if space.settings(marker).get("type") == "library":
+                    space.passed_over.append(f"{marker}: a library chart has no objects")
+                    self.in_builds.add(self.real(marker))
+        for marker in self.charts:
+            folder, real = os.path.dirname(marker) or ".", self.real(marker)
+            if real in self.in_builds or (real in parts and not self._is_top(folder)):
+                continue
+            files = [path for path, _ in space.tree.walk(folder)]
+            deploys = any(_DEPLOYS.search(self._content(p)) for p in files if "/templates/" in p)
+            options = space.renderer.options.values
+            given = [f for c, f in options if not c or self.real(c) == self.real(folder)]
+            variants = [
+                os.path.normpath(path)
+                for path in files
+                if not given and _VALUES.fullmatch(path[len(folder) + 1 :])
+                if not re.search("schema|secret|sops", os.path.basename(path))
+                if self._includes(path)
+            ]
+            for each in variants:
+                yield _Candidate(each, (each,), partial(self._install, marker, [each]), deploys)
+            # With values for production, the defaults are only a base.
+            if not any(re.search("prod|prd", os.path.basename(each)) for each in variants):
+                yield _Candidate(folder, (marker,), partial(self._install, marker, given), deploys)
+
+    def _install(self, marker: str, values: list[str], markers: Sequence[str]) -> list[Root]:
+        folder = path = os.path.dirname(marker) or "."
+        draft = self._draft("chart", marker)
+        if markers[0] != marker:
+            path = markers[0]
+            draft.name += f" with {os.path.relpath(path, folder)}"
+        draft.tool, draft.may_lack_values = "helm", True
+        with draft.attempt():
+            name = re.sub(r"[^a-z0-9]+", "-", self.space.settings(marker).get("name").lower())
+            name = name[:53].strip("-") or "release"
+            draft.add(render_chart(draft, folder, name, list(map(draft.take, values))))
+            if not (draft.documents or draft.unread):
+                raise NotRendered("it renders no objects", VALUES_FIX, Obstacle.UNAVAILABLE)
+        return [Root(path, (draft.finish(),), not self._is_top(folder))]
+
+    def _directories(self) -> Iterator[_Candidate]:
+        folders: dict[str, list[str]] = {}
+        built = {self.real(os.path.dirname(each) or ".") for each in self.kustomizations}
+        for path in self.space.files:
+            folder = os.path.dirname(path) or "."
+            if self.real(path) in self.in_builds:
+                continue
+            is_patch = built and re.search(r"(^|/)patch(es)?/[^/]*$|\bpatch\b[^/]*$", path)
+            if (is_patch or self.real(folder) in built) and not _DEPLOYS.search(
+                self._content(path)
+            ):
+                found = read_file(self.space, path)
+                if found.documents or found.unread:
+                    self._leave_out(path, "no kustomization lists it")
+            else:
+                folders.setdefault("" if self._is_top(folder) else folder, []).append(path)
+        named = folders.pop("", [])
+        if self.texts:  # what the user names is always read
+            yield _Candidate(self.space.paths[0], (), lambda _: self._read_named(named), True)
+        elif named:
+            yield _Candidate(self.tops[0], tuple(named), self._read_named, True)
+        for folder, files in folders.items():
+            deploys = any(_DEPLOYS.search(self._content(path)) for path in files)
+            yield _Candidate(folder, tuple(files), partial(self._read_directory, folder), deploys)
+
+    def _read_named(self, files: Sequence[str]) -> list[Root]:
+        """Read the files that the user gave, which are one input: a duplicate is an error."""
+        path, variables = self.space.paths[0], self.space.renderer.options.variables
+        parts = [parse_text(name, substitute_known(text, variables)) for name, text in self.texts]
+        parts += [read_file(self.space, each) for each in files]
+        release = evolve(join_files(f"directory {path}", parts), is_literal=not files)
+        return [Root(path, (release,))] if release.documents or release.unread else []
+
+    def _read_directory(self, folder: str, files: Sequence[str]) -> list[Root]:
+        """Read a directory. Files that define the same objects are alternatives."""
+        read = (read_file(self.space, each) for each in files)
+        parts = [Root(each.name, (each,)) for each in read if each.documents or each.unread]
+        common = [a for a in parts if not any(a is not b and a.conflicts_with(b) for b in parts)]
+        groups = separate_alternatives([each for each in parts if each not in common])
+        roots = []
+        for group in groups or ([[]] if parts else []):
+            path = group[0].path if group else folder
+            release = join_files(f"directory {path}", [r.releases[0] for r in (*group, *common)])
+            roots.append(Root(path, (release,), self._is_aside(folder)))
+        return roots

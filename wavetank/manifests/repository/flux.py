@@ -1,0 +1,237 @@
+"""Renders Flux Kustomizations and HelmReleases as their controllers do."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator
+from hashlib import sha256
+from typing import Any
+
+from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.repository.contents import RENDER_FIX
+from wavetank.manifests.repository.helm import as_file, pull_chart, render_chart
+from wavetank.manifests.repository.kustomize import Build, kustomization_in, patch_documents
+from wavetank.manifests.repository.plain_files import read_file
+from wavetank.manifests.repository.renderer import NotRendered
+from wavetank.manifests.repository.sources import (
+    KnownObjects,
+    checkout_of,
+    data_of,
+    directory_in,
+    own_root,
+)
+from wavetank.manifests.repository.substitution import substitute
+from wavetank.manifests.repository.workspace import Draft, merge_values, parse_mapping
+from wavetank.manifests.unread import Obstacle, Unread
+
+MAX_RELEASE_NAME = 53
+
+_NO_SUBSTITUTION = re.compile(r"(?m)^    kustomize\.toolkit\.fluxcd\.io/substitute: disabled$")
+
+
+def render_kustomization(draft: Draft, owner: Document, known: KnownObjects) -> None:
+    """Build the path of a Flux Kustomization, and substitute its variables."""
+    draft.tool, draft.namespace = "flux", owner.get("spec.targetNamespace")
+    draft.cluster = owner.get("spec.kubeConfig.secretRef.name") or draft.cluster
+    rewrite = _substitution(draft, owner, known)
+    path = owner.get("spec.path")
+    root, path = _locate(draft, owner.part("spec.sourceRef"), owner.namespace, path, known)
+    folder = directory_in(draft, root, path)
+    edits = {name: owner.get(f"spec.{name}", []) for name in ("patches", "images", "components")}
+    edits |= {name: owner.get(f"spec.{name}") for name in ("namePrefix", "nameSuffix")}
+    edits["namespace"] = draft.namespace
+    edits["patches"] += [{"patch": each.text} for each in owner.each("spec.patchesStrategicMerge")]
+    if owner.get("spec.ignoreMissingComponents", False):
+        is_dir = draft.space.tree.is_dir
+        edits["components"] = [each for each in edits["components"] if is_dir(f"{folder}/{each}")]
+    if not kustomization_in(draft.space, folder):
+        edits["resources"] = [f"./{os.path.relpath(each, folder)}" for each in _scan(draft, folder)]
+    draft.add(_with_common_metadata(d, owner) for d in Build(draft, folder, edits).run(rewrite))
+
+
+def _scan(draft: Draft, top: str) -> Iterator[str]:
+    """Yield the resources of the kustomization that Flux generates for a directory without one."""
+    space, nested = draft.space, []
+
+    def enter(folder: str) -> bool:
+        if kustomization_in(space, folder):
+            nested.append(folder)
+        return folder not in nested and not space.tree.is_file(f"{folder}/Chart.yaml")
+
+    for path, problem in space.tree.walk(top, enter):
+        if problem:
+            raise NotRendered(f"{space.shown(path)}: cannot be read: {problem}")
+        if path.endswith((".yaml", ".yml")) and not space.excludes(path):
+            draft.take(path)
+            found = read_file(space, space.shown(path))
+            draft.unread += found.unread
+            if found.documents and not found.unread:
+                yield path
+    yield from nested
+
+
+def _with_common_metadata(document: Document, owner: Document) -> Document:
+    for name in ("labels", "annotations"):
+        if common := owner.get(f"spec.commonMetadata.{name}", {}):
+            document = document.with_metadata(name, document.get(f"metadata.{name}", {}) | common)
+    return document
+
+
+def _substitution(
+    draft: Draft, owner: Document, known: KnownObjects
+) -> Callable[[str], str] | None:
+    """Return the ``postBuild`` step. An unknown value becomes a host name, and is reported."""
+    values: dict[str, str | None] = {}
+    is_complete = True
+    for each in owner.each("spec.postBuild.substituteFrom"):
+        found = known.find(draft, each.get("kind"), owner.namespace, each.get("name"))
+        values |= data_of(found) if found else {}
+        is_complete &= found is not None
+    values |= {k: str(v) for k, v in owner.get("spec.postBuild.substitute", {}).items()}
+    if is_complete and not values:
+        return None
+
+    def lookup(name: str, has_default: bool) -> str:
+        value = values.get(name)
+        if value is None:
+            value = draft.space.renderer.options.variables.get(name)
+        if value is not None or (name not in values and (is_complete or has_default)):
+            return (value or "").replace("\n", "")
+        reason = "its value is encrypted or not in the repository, so a placeholder was used"
+        fix = "pass --variable NAME=VALUE with any realistic value"
+        title = f"variable {name}"
+        draft.unread.append(Unread(title, reason, owner.place, fix, "", True, digest_of(name)))
+        return f"{name.lower().replace('_', '-').strip('-')}.invalid"
+
+    return lambda text: text if _NO_SUBSTITUTION.search(text) else substitute(text, lookup)
+
+
+def _source(draft: Draft, ref: Document, namespace: str, known: KnownObjects) -> Document | None:
+    return known.find(draft, ref.get("kind"), ref.get("namespace") or namespace, ref.get("name"))
+
+
+def _locate(
+    draft: Draft, ref: Document, namespace: str, path: str, known: KnownObjects
+) -> tuple[str, str]:
+    """Return the checkout behind a ``sourceRef``, and where ``path`` is in it."""
+    kind, name = ref.get("kind"), ref.get("name")
+    if kind == "ExternalArtifact":
+        for source, original in _artifact_origins(name, path, known):
+            with_source = _locate(draft, source, namespace, original, known)
+            if draft.space.tree.is_dir(os.path.join(*with_source)):
+                return with_source
+    root = own_root(draft, path)
+    exists = draft.space.tree.is_dir(f"{root}/{path}")
+    if name == "flux-system" and (exists or kind == "GitRepository"):  # made by the bootstrap
+        return root, path
+    found = _source(draft, ref, namespace, known)
+    if found is None and exists and path.strip("./"):
+        return root, path
+    if found is None:
+        raise _absent_source(draft, ref)
+    url = found.get("spec.url")
+    if kind == "GitRepository" or url in draft.space.renderer.options.sources:
+        refs = (found.get(f"spec.ref.{each}") for each in ("commit", "name", "tag", "branch"))
+        return checkout_of(draft, url, next(filter(None, refs), ""), path), path
+    why = draft.space.renderer.remote(f"{kind} {url or name}")
+    fix = "pass --source URL=DIRECTORY with its content, or --skip-remote"
+    raise NotRendered(why.reason, fix, why.obstacle)
+
+
+def _absent_source(draft: Draft, ref: Document) -> NotRendered:
+    reason = f"its source {ref.get('kind')} {ref.get('name')} is not in the input"
+    fix = "add the file that defines the source, or pass --skip-remote to check only what is local"
+    return NotRendered(" ".join(reason.split()), fix, draft.space.renderer.remote("").obstacle)
+
+
+def _artifact_origins(name: str, path: str, known: KnownObjects) -> Iterator[tuple[Document, str]]:
+    """Yield the sources and paths from which an ArtifactGenerator copies a whole directory."""
+    own = [each for each in known.objects.values() if each.get("kind") == "ArtifactGenerator"]
+    for generator in own or known.written("ArtifactGenerator"):
+        sources = {f"@{each.get('alias')}": each for each in generator.each("spec.sources")}
+        artifacts = (a for a in generator.each("spec.artifacts") if a.get("name") == name)
+        for copy in (each for artifact in artifacts for each in artifact.each("copy")):
+            alias, _, start = copy.get("from").removesuffix("**").partition("/")
+            rest = os.path.relpath(f"/{path}", "/" + copy.get("to").partition("/")[2])
+            source = sources.get(alias)
+            if source and source.get("kind") != "ExternalArtifact" and not rest.startswith(".."):
+                yield source, os.path.join(start, rest)
+
+
+def render_helm_release(draft: Draft, owner: Document, known: KnownObjects) -> None:
+    """Render the chart of a HelmRelease with its values, and apply its post-renderers."""
+    target = owner.get("spec.targetNamespace")
+    draft.tool, draft.namespace = "helm", target or owner.namespace
+    draft.cluster = owner.get("spec.kubeConfig.secretRef.name") or draft.cluster
+    references = [
+        (each, known.find(draft, each.get("kind"), owner.namespace, each.get("name")))
+        for each in owner.each("spec.valuesFrom")
+    ]
+    folder, files = _chart(draft, owner, known)
+    values, flags = _referenced_values(draft, references)
+    values = merge_values(values, owner.get("spec.values", {}))
+    name = owner.get("spec.releaseName") or "-".join(filter(None, (target, owner.name)))
+    if len(name) > MAX_RELEASE_NAME:
+        name = f"{name[:40]}-{sha256(name.encode()).hexdigest()[:12]}"
+    documents = render_chart(draft, folder, name, (*files, as_file(values)), flags)
+    for each in owner.each("spec.postRenderers") if documents else ():
+        documents = patch_documents(draft, documents, each.part("kustomize"))
+    draft.add(_with_common_metadata(each, owner) for each in documents)
+
+
+def _chart(draft: Draft, owner: Document, known: KnownObjects) -> tuple[str, list[bytes]]:
+    """Return the directory of a HelmRelease's chart, and the content of its ``valuesFiles``."""
+    space, namespace = draft.space, owner.namespace
+    spec, ref = owner.part("spec.chart.spec"), owner.part("spec.chartRef")
+    if ref.get("kind") == "ExternalArtifact":
+        return directory_in(draft, *_locate(draft, ref, namespace, "", known)), []
+    if ref.get("kind"):
+        if (source := _source(draft, ref, namespace, known)) is None:
+            raise _absent_source(draft, ref)
+        spec, namespace = source.part("spec"), source.namespace
+        if ref.get("kind") == "OCIRepository":
+            url, _, name = spec.get("url").rpartition("/")
+            return pull_chart(space, url, name, spec.get("ref.semver") or spec.get("ref.tag")), []
+    ref, name = spec.part("sourceRef"), spec.get("chart")
+    if ref.get("kind") == "HelmRepository":
+        source = _source(draft, ref, namespace, known)
+        if source is None and space.renderer.options.download:
+            raise _absent_source(draft, ref)
+        url = source.get("spec.url") if source else ""
+        root = folder = pull_chart(space, url, name, spec.get("version"))
+    else:
+        root, path = _locate(draft, ref, namespace, name, known)
+        folder = directory_in(draft, root, path)
+    paths = [space.within(root, str(each)) for each in spec.get("valuesFiles", [])]
+    if spec.get("ignoreMissingValuesFiles", False):
+        paths = list(filter(space.tree.is_file, paths))
+    return folder, list(map(draft.take, paths))
+
+
+def _referenced_values(
+    draft: Draft, references: list[tuple[Document, Document | None]]
+) -> tuple[dict[str, Any], list[str]]:
+    """Return the merged ``valuesFrom``, and the flags for those that have a ``targetPath``."""
+    values: dict[str, Any] = {}
+    flags = []
+    for ref, found in references:
+        title, path = f"{ref.get('kind')} {ref.get('name')}", ref.get("targetPath")
+        text = data_of(found).get(ref.get("valuesKey") or "values.yaml") if found else None
+        if found is None and ref.get("optional", False):
+            continue
+        if path and ref.get("kind") == "Secret":  # a command line is visible to other users
+            is_setting = re.fullmatch(r"\d{1,5}|true|false", text or "")
+            flags.append(f"--set={path}={text if is_setting else 'secret.invalid'}")
+        elif text is None:
+            reason = f"its values in {title} are encrypted or not in the repository"
+            draft.skip(NotRendered(reason, RENDER_FIX, Obstacle.UNAVAILABLE))
+            draft.may_lack_values = True
+        elif path:
+            is_quoted = text[:1] == text[-1:] and text[:1] in ("'", '"')
+            flags.append(
+                f"--set-string={path}={text[1:-1]}" if is_quoted else f"--set={path}={text}"
+            )
+        else:
+            values = merge_values(values, parse_mapping(text, title).item.plain())
+    return values, flags

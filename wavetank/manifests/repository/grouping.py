@@ -1,0 +1,123 @@
+"""Decides which releases run in one cluster.
+
+Roots that define the same objects are alternatives, such as two overlays of one base. They go into
+different environments. The other roots are checked together, unless nothing suggests that they
+share a cluster.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+
+from attrs import evolve, frozen
+
+from wavetank.manifests.documents import Document
+from wavetank.manifests.repository.contents import Environment, Release
+
+_SHARED_KINDS = ("Namespace", "CustomResourceDefinition")
+_WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
+
+
+@frozen(eq=False)
+class Root:
+    """A release that nothing else deploys, followed by all that it deploys.
+
+    ``is_separate``: it is checked alone, as an example is, or a chart whose namespace is unknown.
+    """
+
+    path: str
+    releases: tuple[Release, ...]
+    is_separate: bool = False
+
+    @cached_property
+    def objects(self) -> dict[tuple[str, str, str], Document]:
+        """The objects that only one root in a cluster should define."""
+        found = (each for release in self.releases for each in release.documents)
+        return {d.key: d for d in found if d.kind not in _SHARED_KINDS and d.get("metadata.name")}
+
+    @cached_property
+    def namespaces(self) -> set[str]:
+        """The namespaces of its objects."""
+        return {each.namespace for each in self.objects.values() if each.is_built_in} - {""}
+
+    @cached_property
+    def _deployed(self) -> set[str]:
+        return {each.name for each in self.releases[1:] if each.tool}
+
+    def conflicts_with(self, other: Root) -> bool:
+        """Return whether both define one workload or release, or another object differently."""
+        return bool(self._deployed & other._deployed) or any(
+            key[0] in _WORKLOAD_KINDS or self.objects[key].text != other.objects[key].text
+            for key in self.objects.keys() & other.objects.keys()
+        )
+
+
+def separate_alternatives(roots: Sequence[Root]) -> list[list[Root]]:
+    """Put each root into a group without conflicts, if possible with those of a similar path."""
+    groups: list[list[Root]] = []
+    for root in roots:
+        names = set(root.path.split("/"))
+        open_to = [group for group in groups if not any(map(root.conflicts_with, group))]
+        if open_to:
+            scores = [max(len(names & set(r.path.split("/"))) for r in each) for each in open_to]
+            open_to[scores.index(max(scores))].append(root)
+        else:
+            groups.append([root])
+    return groups
+
+
+def _by_cluster(root: Root) -> Iterator[Root]:
+    """Split a root by destination, and where its releases define one workload differently."""
+    for cluster in dict.fromkeys(each.cluster for each in root.releases):
+        groups: list[tuple[dict[object, str], list[Release]]] = []
+        for release in (each for each in root.releases if each.cluster == cluster):
+            own = {d.key: d.text for d in release.documents if d.kind in _WORKLOAD_KINDS}
+            if release is root.releases[0]:  # a bootstrap is replaced by what it deploys
+                own = {}
+            fits = (g for g in groups if all(g[0].get(k, text) == text for k, text in own.items()))
+            if (group := next(fits, None)) is None:
+                groups.append(group := ({}, []))
+            group[0].update(own.items())
+            group[1].append(release)
+        for number, (_, releases) in enumerate(groups):
+            label = releases[0].name if number else cluster
+            yield Root(
+                f"{root.path} ({label})" if label else root.path, tuple(releases), root.is_separate
+            )
+
+
+def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
+    """Return the environments. Each root is in at least one."""
+    roots = [each for root in found for each in _by_cluster(root)]
+    rivals = {a: {b for b in roots if a is not b and a.conflicts_with(b)} for a in roots}
+    groups = []
+    for cluster in dict.fromkeys(each.releases[0].cluster for each in roots):
+        pool = [r for r in roots if not r.is_separate and r.releases[0].cluster == cluster]
+        common = [each for each in pool if rivals[each].isdisjoint(pool)]
+        first, *others = separate_alternatives([r for r in pool if r not in common]) or [[]]
+        groups.append(first + common)
+        for group in others:
+            used = {name for each in group for name in each.namespaces}
+            groups.append(group + [r for r in common if r.namespaces & used or not r.namespaces])
+    groups += [[each] for each in roots if each.is_separate]
+    environments = []
+    for group in filter(None, groups):
+        excluded = set(group).union(*(rivals[each] for each in group))
+        named = [each.path for each in group if rivals[each]] or [each.path for each in group]
+        own = tuple(release for each in group for release in each.releases)
+        near = tuple(release for each in roots if each not in excluded for release in each.releases)
+        if any(each.documents or each.unread for each in own):
+            environments.append(Environment(os.path.normpath(named[0]), own, near))
+    return tuple(environments)
+
+
+def join_files(name: str, files: Sequence[Release]) -> Release:
+    """Return several files as one release."""
+    return evolve(
+        Release(name),
+        documents=tuple(each for file in files for each in file.documents),
+        unread=tuple(each for file in files for each in file.unread),
+        warnings=tuple(each for file in files for each in file.warnings),
+    )

@@ -1,0 +1,227 @@
+"""Renders a chart with ``helm template``, from a copy that holds its local dependencies.
+
+A dependency that needs a download is replaced by a stub. Helm then decides whether the values
+enable it, and the rest of the chart is rendered if it can be.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import re
+import tarfile
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.manifests.documents import Document
+from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.repository.contents import VALUES_FIX
+from wavetank.manifests.repository.plain_files import parse_text
+from wavetank.manifests.repository.renderer import NotRendered
+from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
+from wavetank.support.namespaces import current_namespace
+
+KUBE_VERSION = "1.36.0"
+MAX_NESTING = 10
+
+_STUB_KIND = "MissingDependency"
+_REMOTE_REFERENCE = re.compile(rb'"\$ref"\s*:\s*"(?!#)')
+_API_TEST = re.compile(rb'APIVersions\.Has\s+"([\w.-]+/v\d+/[A-Z]\w+)"')
+_BUILT_IN_API = re.compile(r"(apps|batch|policy|autoscaling|(networking|discovery)\.k8s\.io)/")
+_KEY = re.compile(r"""([ -]*)["']?([\w./-]+)["']?:(?!\S)""")
+
+
+def as_file(data: Any) -> bytes:
+    """Return data as the content of a YAML file."""
+    return json.dumps(data, ensure_ascii=False, default=str).encode(errors="replace")
+
+
+def pull_chart(space: Workspace, url: str, name: str, version: str) -> str:
+    """Download a chart, if that is allowed, and return its directory."""
+    if url.startswith(("@", "alias:")):
+        source = ["--", f"{url.removeprefix('@').removeprefix('alias:')}/{name}"]
+    elif "://" in url and not url.startswith("oci://"):
+        source = [f"--repo={url}", "--", name]
+    else:
+        source = ["--", f"oci://{url.removeprefix('oci://').rstrip('/')}/{name}"]
+    command = ("helm", "pull", "--untar", "--untardir=chart", f"--version={version}", *source)
+    folder = os.path.join(space.renderer.download(f"chart {name}", command), "chart")
+    return os.path.dirname(min(_chart_markers(space, folder), key=len, default=f"{folder}/"))
+
+
+def _chart_markers(space: Workspace, folder: str) -> Iterator[str]:
+    return (each for each in space.files_below(folder) if each.endswith("/Chart.yaml"))
+
+
+def local_dependencies(space: Workspace, folder: str) -> dict[str, str]:
+    """Return the directories of a chart's ``file://`` dependencies, by name and by alias."""
+    return {
+        name: space.within(folder, each.get("repository").removeprefix("file://"))
+        for each in space.settings(_dependency_file(space, folder)).each("dependencies")
+        if each.get("repository").startswith("file://")
+        for name in filter(None, (each.get("name"), each.get("alias")))
+    }
+
+
+def _dependency_file(space: Workspace, folder: str) -> str:
+    old = f"{folder}/requirements.yaml"
+    return old if space.tree.is_file(old) else f"{folder}/Chart.yaml"
+
+
+def is_part_of_chart(relative: str) -> bool:
+    """Return whether a file in a chart's directory is the chart's own, and not a manifest."""
+    first = relative.partition("/")[0]
+    own = ("templates", "charts", "crds", "ci", "files", "tests", "unittests")
+    return first in own or "values" in relative
+
+
+def chart_files(
+    draft: Draft, folder: str, stubs: list[str] | None, depth: int = 0
+) -> dict[str, bytes]:
+    """Return a chart's files with its dependencies. ``stubs`` collects the remote ones."""
+    space = draft.space
+    if depth > MAX_NESTING:
+        raise NotRendered(f"the dependencies of {space.shown(folder)} form a cycle")
+    if not space.tree.is_file(f"{folder}/Chart.yaml"):
+        raise NotRendered(f"{space.shown(folder)} has no Chart.yaml")
+    files = {p[len(folder) + 1 :]: space.tree.read(p) for p in space.files_below(folder)}
+    draft.used.add(space.tree.resolve(f"{folder}/Chart.yaml"))
+    draft.inputs += [content for name, content in files.items() if not name.endswith(".md")]
+    inner = {
+        space.settings(f"{folder}/{name}").get("name"): os.path.dirname(name)
+        for name in files
+        if re.fullmatch(r"charts/[^/]+/Chart\.yaml", name)
+    }
+    subcharts = {target: f"{folder}/{target}" for target in inner.values()}
+    listed, local = _dependency_file(space, folder), local_dependencies(space, folder)
+    settings = space.settings(listed)
+    entries = []
+    for each in settings.each("dependencies"):
+        name = each.get("name")
+        entries.append(each.item.plain())
+        packed = [n for n in files if re.fullmatch(rf"charts/{re.escape(name)}(-v?\d.*)?\.tgz", n)]
+        if name in inner or (packed and not space.tree.is_dir(local.get(name, listed))):
+            continue
+        for stale in packed:
+            del files[stale]
+        if name in local:
+            subcharts[f"charts/{name}"] = local[name]
+        elif not each.get("repository"):
+            raise NotRendered(f"its dependency {name} is not in {space.shown(folder)}/charts")
+        elif stubs is None or space.renderer.options.download:
+            version = _locked_version(files, name) or str(entries[-1].get("version", ""))
+            subcharts[f"charts/{name}"] = pull_chart(space, each.get("repository"), name, version)
+        else:
+            stubs.append(name)
+            entries[-1]["version"] = "0.0.0"
+            chart = {"apiVersion": "v2", "name": name, "version": "0.0.0"}
+            stub = f"apiVersion: v1\nkind: {_STUB_KIND}\nmetadata: {json.dumps({'name': name})}\n"
+            files[f"charts/{name}/Chart.yaml"] = as_file(chart)
+            files[f"charts/{name}/templates/stub.yaml"] = stub.encode()
+    if entries != settings.get("dependencies", []):
+        files[os.path.basename(listed)] = as_file(settings.item.plain() | {"dependencies": entries})
+    for target, source in subcharts.items():
+        found = chart_files(draft, source, stubs, depth + 1)
+        files |= {f"{target}/{name}": content for name, content in found.items()}
+    return files
+
+
+def _locked_version(files: dict[str, bytes], name: str) -> str:
+    lock = parse_mapping(files.get("Chart.lock", b"").decode(errors="replace"), "Chart.lock")
+    return next((d.get("version") for d in lock.each("dependencies") if d.get("name") == name), "")
+
+
+def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
+    """Return whether a file is, or packs, a values schema for which Helm may download another."""
+    if not name.endswith(".tgz") or depth > MAX_NESTING:
+        return name.endswith("values.schema.json") and bool(_REMOTE_REFERENCE.search(content))
+    with suppress(tarfile.TarError, EOFError), tarfile.open(fileobj=io.BytesIO(content)) as packed:
+        for each in packed:
+            file = packed.extractfile(each) if each.isfile() else None
+            if file and has_remote_schema(each.name, file.read(), depth + 1):
+                return True
+    return False
+
+
+def render_chart(
+    draft: Draft, folder: str, release: str, values: Sequence[bytes], flags: Sequence[str] = ()
+) -> list[Document]:
+    """Return a chart's objects, located in their templates. Later ``values`` take precedence."""
+    space, renderer = draft.space, draft.space.renderer
+    stubs: list[str] = []
+    files = {f"chart/{n}": content for n, content in chart_files(draft, folder, stubs).items()}
+    draft.require_included(folder)
+    command = ["helm", "template", "--include-crds", f"--kube-version={KUBE_VERSION}"]
+    command.append(f"--namespace={draft.namespace or current_namespace()}")
+    # Without a cluster, Helm knows the built-in API versions but not their kinds.
+    tested = {api.decode() for content in files.values() for api in _API_TEST.findall(content)}
+    command += [f"--api-versions={api}" for api in sorted(tested) if _BUILT_IN_API.match(api)]
+    if not renderer.options.download and any(has_remote_schema(*each) for each in files.items()):
+        command.append("--skip-schema-validation")
+    for number, content in enumerate(values):
+        files[f"values-{number}.yaml"] = content
+        command.append(f"--values=values-{number}.yaml")
+    try:
+        output = renderer.render(files, (*command, *flags, "--", release, "./chart"))
+    except NotRendered as why:
+        if stubs and re.search(r"no template|not defined|nil pointer|of nil|untyped nil", str(why)):
+            raise renderer.remote(f"its dependency {', '.join(dict.fromkeys(stubs))}") from None
+        fix = why.fix or (VALUES_FIX if draft.may_lack_values else "")
+        raise NotRendered(why.reason, fix, why.obstacle) from None
+    parsed = renderer.once(("output", output), lambda: parse_text("helm", output))
+    for error in parsed.unread:
+        draft.skip(NotRendered(f"an object does not parse once rendered: {error.reason}"))
+    found = []
+    for each in parsed.documents:
+        if each.kind == _STUB_KIND:
+            draft.skip(renderer.remote(f"its dependency {each.name}"))
+            draft.may_lack_values = True
+            continue
+        found.append(_locate(space, folder, each))
+        own = (w for w in parsed.warnings if w.place.document == each.place.document)
+        draft.warnings += [evolve(warning, place=found[-1].place) for warning in own]
+    return found
+
+
+def _locate(space: Workspace, folder: str, document: Document) -> Document:
+    """Move an object to its template, or to Chart.yaml if the template is in an archive."""
+    inside = document.place.template.partition("/")[2]
+    if found := re.fullmatch(r"charts/([^/]+)/(.*)", inside):
+        local = local_dependencies(space, folder).get(found[1])
+        folder, inside = (local, found[2]) if local else (folder, inside)
+    path = os.path.join(folder, inside)
+    if not space.tree.is_file(path):
+        chart = space.shown(f"{folder}/Chart.yaml")
+        return document.moved_to(SourceLocation(chart, 1, 1, template=document.place.template))
+    text = space.text(path)
+    outlines = space.renderer.once(("outline", text), lambda: _outline(text))
+    alike = [each for each in outlines if each.get("kind") == document.get("kind")] or outlines
+    like = next((each for each in alike if each.name == document.name), alike[0]).item
+    place = SourceLocation(space.shown(path), 1, like.line, template=document.place.template)
+    return document.moved_to(place, like)
+
+
+def _outline(template: str) -> list[Document]:
+    """Return the literal keys of each document in a template, with their lines.
+
+    It stops at lists, because loops and conditions decide which line an item comes from.
+    """
+    roots: list[Located] = []
+    parents: list[tuple[int, dict[str, Located]]] = []
+    for line, text in enumerate(template.split("\n"), 1):
+        if text.startswith("---"):
+            parents = []
+        elif found := _KEY.match(text):
+            if not parents:
+                roots.append(Located({}, line))
+                parents = [(-1, roots[-1].value)]
+            while parents[-1][0] >= len(found[1]):
+                parents.pop()
+            node = Located(text[found.end() :].strip() or {}, line)
+            node = parents[-1][1].setdefault(found[2], node)
+            parents.append((len(found[1]), node.value if isinstance(node.value, dict) else {}))
+    return [Document(each, SourceLocation("", 1, 1)) for each in roots or [Located({}, 1)]]

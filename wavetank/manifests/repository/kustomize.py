@@ -1,0 +1,260 @@
+"""Builds a kustomization from a copy of the files that it refers to.
+
+kustomize has no offline mode. So every reference is resolved here first, and remote resources and
+plugins are removed from the copy unless the user allows them. The rest is built if it can be.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.manifests.documents import Document, split_documents
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.repository.helm import as_file, chart_files, has_remote_schema
+from wavetank.manifests.repository.plain_files import parse_text, read_file, split_text
+from wavetank.manifests.repository.renderer import NotRendered
+from wavetank.manifests.repository.substitution import substitute_known
+from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
+from wavetank.manifests.unread import Obstacle
+from wavetank.support.errors import BadInput
+
+FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+
+_ORIGIN = "config.kubernetes.io/origin"
+_REMOTE = re.compile(r"(?i)(git::)?([a-z][a-z0-9+]*://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])")
+_RESOURCE_FIELDS = ("resources", "bases", "components")
+_PLUGIN_FIELDS = ("generators", "transformers", "validators")
+_FILE_FIELDS = re.compile(
+    r"(?i)crds|configurations|patches|patchesStrategicMerge|paths?|files|envs?|targetFilePath"
+    r"|valuesFile|additionalValuesFiles"
+)
+_PARENT_FIELDS = re.compile(
+    r"(?i)patches|patchesJson6902|replacements|openapi|(configMap|secret)Generator|helmCharts"
+)
+
+
+def kustomization_in(space: Workspace, folder: str) -> str:
+    """Return the path of a directory's kustomization file, or ""."""
+    return next(filter(space.tree.is_file, (os.path.join(folder, n) for n in FILE_NAMES)), "")
+
+
+class Build:
+    """The copy of a kustomization: its ``files`` by absolute path, and what was ``left_out``.
+
+    ``edits`` are the fields that Flux or Argo CD add to it. With them, the file need not exist.
+    """
+
+    def __init__(self, draft: Draft, folder: str, edits: Mapping[str, Any] | None = None) -> None:
+        self.draft, self.space = draft, draft.space
+        self.options = self.space.renderer.options
+        self.folder = self.space.tree.resolve(folder)
+        self.files: dict[str, bytes] = {}
+        self.left_out: list[NotRendered] = []
+        self._errors: list[Exception] = []
+        self._flags = {"--load-restrictor=LoadRestrictionsNone"}
+        if self.options.plugins:
+            self._flags |= {"--enable-alpha-plugins", "--enable-exec"}
+        self._seen: set[tuple[str, bool]] = set()
+        self._copy(self.folder, {**(edits or {}), "buildMetadata": ["originAnnotations"]})
+
+    def _copy(self, folder: str, edits: Mapping[str, Any], is_plugin: bool = False) -> None:
+        if (folder, is_plugin) in self._seen:
+            return
+        self._seen.add((folder, is_plugin))
+        data: dict[str, Any] = {}
+        if file := kustomization_in(self.space, folder):
+            self.draft.take(file)
+            data = self.space.settings(file).item.plain()
+        elif not edits:
+            raise NotRendered(f"{self.space.shown(folder)} has no kustomization.yaml")
+        _edit(data, edits)
+        for key, entries in data.items():
+            name = key.lower()  # kustomize ignores the case of field names
+            if isinstance(entries, list) and name in (*_RESOURCE_FIELDS, *_PLUGIN_FIELDS):
+                as_plugin = is_plugin or name in _PLUGIN_FIELDS
+                kept = (self._try(self._resource, folder, str(e), as_plugin) for e in entries if e)
+                data[key] = list(filter(None, kept))
+            elif isinstance(entries, list) and name.startswith("helmchart"):
+                settings = Document.of(data, self.draft.place)
+                home = os.path.join(folder, settings.get("helmGlobals.chartHome") or "charts")
+                charts = settings.each(key)
+                data[key] = list(filter(None, (self._try(self._chart, home, c) for c in charts)))
+        self._copy_files(folder, data)
+        self.files[os.path.join(folder, FILE_NAMES[0])] = as_file({"namePrefix": ""} | data)
+
+    def _try(self, step: Callable[..., Any], *arguments: Any) -> Any:
+        """Go on after an error, so that the other files are known to belong to this build."""
+        try:
+            return step(*arguments)
+        except (NotRendered, BadInput) as error:
+            self._errors.append(error)
+            return None
+
+    def _resource(self, folder: str, entry: str, is_plugin: bool) -> str:
+        """Copy an entry of a list such as ``resources``. Return its replacement, or ""."""
+        if _REMOTE.match(entry):
+            if self.options.download:
+                return entry
+            self.left_out.append(self.space.renderer.remote(entry))
+            return ""
+        text = entry
+        if not (is_plugin and "apiVersion" in entry):
+            path = self.space.within(folder, entry)
+            if self.space.tree.is_dir(path):
+                real = self.space.tree.resolve(path)
+                self._copy(real, {}, is_plugin)
+                return "./" + os.path.relpath(real, folder)
+            self._file(folder, entry)
+            text = self.files[path].decode(errors="replace") if is_plugin else ""
+        for plugin in split_documents(entry, text):
+            self._copy_files(folder, plugin.item.plain())
+            if plugin.get("apiVersion") == "builtin" and "Helm" not in plugin.get("kind"):
+                continue
+            if not self.options.plugins:
+                fix = "pass --enable-plugins to run it, or --exclude its file"
+                is_excluded = self.space.excludes(os.path.join(folder, entry))
+                obstacle = Obstacle.EXCLUDED if is_excluded else Obstacle.UNAVAILABLE
+                reason = f"it needs the plugin {plugin.get('kind')}"
+                self.left_out.append(NotRendered(reason, fix, obstacle))
+                return ""
+            for path in self.space.files_below(folder):  # a plugin may read any of them
+                if os.path.basename(path) not in FILE_NAMES:
+                    self.files[path] = self.space.tree.read(path)
+        return entry
+
+    def _copy_files(self, folder: str, data: Any) -> None:
+        for reference in _file_references(data):
+            self._try(self._file, folder, reference)
+
+    def _file(self, folder: str, reference: str) -> None:
+        if not _REMOTE.match(reference):
+            path = self.space.within(folder, reference)
+            if not self.space.tree.is_file(path):
+                raise NotRendered(f"{self.space.shown(path)} does not exist")
+            self.files[path] = self.draft.take(path)
+        elif not self.options.download:
+            raise self.space.renderer.remote(reference)
+
+    def _chart(self, home: str, chart: Document) -> dict[str, Any] | None:
+        name = chart.get("name") or chart.get("chartName")
+        data: dict[str, Any] = chart.item.plain()
+        for path in (f"{name}-{chart.get('version')}/{name}", name):
+            folder = self.space.within(home, path)
+            if self.space.tree.is_file(f"{folder}/Chart.yaml"):
+                for inner, content in chart_files(self.draft, folder, stubs=None).items():
+                    if self.options.download or not has_remote_schema(inner, content):
+                        self.files[os.path.normpath(f"{home}/{name}/{inner}")] = content
+                data = {key: value for key, value in data.items() if "repo" not in key.lower()}
+                break
+        else:
+            if not self.options.download:
+                self.left_out.append(self.space.renderer.remote(f"chart {name}"))
+                with suppress(BadInput):  # a change of its values changes what is skipped
+                    self.draft.take(os.path.join(os.path.dirname(home), chart.get("valuesFile")))
+                return None
+        self._flags.add("--enable-helm")
+        return data
+
+    def run(self, rewrite: Callable[[str], str] | None = None) -> list[Document]:
+        """Return the objects, located in their sources. ``rewrite`` gets the text of each."""
+        self.draft.require_included(self.folder)
+        for why in self.left_out:
+            self.draft.skip(why)
+        for error in self._errors:
+            raise error
+        try:
+            output = run_kustomize(self.space, self.files, self.folder, *sorted(self._flags))
+        except NotRendered as why:
+            if "kustomization.yaml is empty" in why.reason:
+                return []
+            if self.left_out and re.search(r"no (resource )?match|nothing selected", why.reason):
+                return []  # it patches what was left out
+            raise
+        rewrite = rewrite or (lambda text: substitute_known(text, self.options.variables))
+        self._sources: dict[str, tuple[Document, ...]] = {}
+        return [each for text in split_text(output) for each in self._parse(rewrite(str(text)))]
+
+    def _parse(self, text: str) -> Iterator[Document]:
+        parsed = parse_text(self.draft.place.file, text)
+        for error in parsed.unread:
+            self.draft.skip(NotRendered(f"an object does not parse once built: {error.reason}"))
+        for document in parsed.documents:
+            notes = document.get("metadata.annotations", {})
+            origin = parse_mapping(str(notes.pop(_ORIGIN, "")), self.draft.place.file)
+            yield self._locate(document.with_metadata("annotations", notes), origin)
+
+    def _locate(self, document: Document, origin: Document) -> Document:
+        reference = origin.get("path") or origin.get("configuredIn")
+        path = os.path.normpath(os.path.join(self.folder, reference))
+        if path not in self.files or origin.get("repo") or not self.space.tree.is_file(path):
+            return document.moved_to(self.draft.place)
+        name = self.space.shown(self.space.tree.resolve(path))
+        if origin.get("path") and name not in self._sources:
+            self._sources[name] = read_file(self.space, name).documents
+        alike = (each for each in self._sources.get(name, ()) if each.kind == document.kind)
+        source = max(
+            alike,
+            key=lambda d: (d.name in document.name, len(d.name), d.namespace == document.namespace),
+            default=None,
+        )
+        if source is None:
+            return document.moved_to(SourceLocation(name, 1, 1))
+        return document.moved_to(evolve(source.place, template=""), source.item)
+
+
+def run_kustomize(space: Workspace, files: Mapping[str, bytes], folder: str, *flags: str) -> str:
+    """Build a directory of these files with kustomize, or else with kubectl."""
+    has_only_kubectl = not shutil.which("kustomize") and shutil.which("kubectl")
+    command = ("kubectl", "kustomize") if has_only_kubectl else ("kustomize", "build")
+    flags = tuple(each for each in flags if not (has_only_kubectl and each == "--enable-exec"))
+    return space.renderer.render(files, (*command, f".{folder}", *flags))
+
+
+def patch_documents(draft: Draft, documents: list[Document], settings: Document) -> list[Document]:
+    """Apply the inline ``patches`` and the ``images`` of a Flux post-renderer."""
+    files = {f"{n}.yaml": as_file(each.item.plain()) for n, each in enumerate(documents)}
+    patches = [
+        {"patch": each.get("patch"), "target": each.get("target", {}) or None}
+        for each in settings.each("patches")
+    ]
+    patches += [{"patch": each.text} for each in settings.each("patchesStrategicMerge")]
+    data = {"resources": list(files), "patches": patches, "images": settings.get("images", [])}
+    output = run_kustomize(draft.space, files | {FILE_NAMES[0]: as_file(data)}, "/")
+    before = {each.key: each for each in documents}
+    return [
+        each.moved_to(old.place, old.item)
+        if (old := before.get(each.key))
+        else each.moved_to(draft.place)
+        for each in split_documents(draft.place.file, output)
+    ]
+
+
+def _edit(data: dict[str, Any], edits: Mapping[str, Any]) -> None:
+    """Extend lists and mappings, and replace other fields and the list entries of the same name."""
+    for key, value in edits.items():
+        old = data.get(key)
+        if isinstance(old, list) and isinstance(value, list):
+            names = [each["name"] for each in value if isinstance(each, dict) and "name" in each]
+            kept = (e for e in old if not (isinstance(e, dict) and e.get("name") in names))
+            data[key] = [*(each for each in kept if each not in value), *value]
+        elif value:
+            data[key] = old | value if isinstance(old, dict) and isinstance(value, dict) else value
+
+
+def _file_references(data: Any) -> Iterator[str]:
+    """Yield the files that a kustomization, or the settings of a plugin, load."""
+    for key, value in data.items() if isinstance(data, dict) else ():
+        for each in value if isinstance(value, list) else [value]:
+            if isinstance(each, dict) and _PARENT_FIELDS.fullmatch(key):
+                yield from _file_references(each)
+            elif isinstance(each, str) and _FILE_FIELDS.fullmatch(key):
+                path = each.split("=", 1)[-1] if key.lower() == "files" else each
+                if _REMOTE.match(path) or (path and not re.search(r"\n|^\{", path)):
+                    yield path

@@ -1,0 +1,163 @@
+"""Runs the user's helm, kustomize and git on copies of the input, once for each distinct input."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import tempfile
+import weakref
+from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property
+from pathlib import Path
+from typing import Any, TypeVar
+
+from attrs import field, frozen
+
+from wavetank.manifests.documents import digest_of
+from wavetank.manifests.unread import Obstacle
+from wavetank.support.errors import BadInput
+
+TOOL_SECONDS = 300
+MAX_REASON = 300
+
+T = TypeVar("T")
+
+
+@frozen
+class ReadOptions:
+    """How to read a repository.
+
+    - ``exclude``: patterns for paths, and for titles such as ``HelmRelease shop/*``.
+    - ``skip_remote``: treat whatever needs a download as excluded.
+    - ``download``, ``plugins``: allow downloads, and kustomize plugins.
+    - ``values``: pairs of a chart's directory ("" for all) and a values file.
+    - ``variables``: values for ``${NAME}`` that the repository does not hold.
+    - ``sources``: the local checkout of a Git repository, by URL.
+    """
+
+    exclude: tuple[str, ...] = ()
+    skip_remote: bool = False
+    download: bool = False
+    plugins: bool = False
+    values: tuple[tuple[str, str], ...] = ()
+    variables: Mapping[str, str] = field(factory=dict)
+    sources: Mapping[str, str] = field(factory=dict)
+
+
+class NotRendered(Exception):
+    """A release, or a part of it, cannot be rendered."""
+
+    def __init__(self, reason: str, fix: str = "", obstacle: Obstacle = Obstacle.FAILED) -> None:
+        super().__init__(reason)
+        self.reason, self.fix, self.obstacle = reason, fix, obstacle
+
+
+class Renderer:
+    """The options and the cache of one command. Share it between the revisions of a repository."""
+
+    def __init__(
+        self,
+        options: ReadOptions | None = None,
+        on_progress: Callable[[str], None] = lambda text: None,
+    ) -> None:
+        self.options, self.on_progress = options or ReadOptions(), on_progress
+        self._results: dict[str, Any] = {}
+
+    def once(self, key: Sequence[object], make: Callable[[], T]) -> T:
+        """Return, or raise, what ``make`` did the first time for this key."""
+        digest = digest_of(*key)
+        if digest not in self._results:
+            try:
+                self._results[digest] = make()
+            except (NotRendered, BadInput) as error:
+                self._results[digest] = error
+        result: T = self._results[digest]
+        if isinstance(result, Exception):
+            raise result
+        return result
+
+    def remote(self, what: str) -> NotRendered:
+        """Return the reason for skipping something that needs a download."""
+        obstacle = Obstacle.EXCLUDED if self.options.skip_remote else Obstacle.UNAVAILABLE
+        fix = "pass --download to fetch it, or --skip-remote to check only what is local"
+        return NotRendered(f"{what} is remote", fix, obstacle)
+
+    def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
+        """Run a command in a temporary directory that holds ``files``, and return its output."""
+
+        def run() -> str:
+            with tempfile.TemporaryDirectory(prefix="wavetank-") as stage:
+                for name, content in files.items():
+                    path = Path(stage + os.path.normpath("/" + name.lstrip("/")))
+                    path.parent.mkdir(parents=True, exist_ok=True)
+                    path.write_bytes(content)
+                    if self.options.plugins:
+                        path.chmod(0o700)
+                return self.run(command, os.path.realpath(stage))
+
+        return self.once((*command, *(p for each in sorted(files.items()) for p in each)), run)
+
+    @cached_property
+    def downloads(self) -> str:
+        """A temporary directory that lasts as long as the renderer."""
+        folder, owner = os.path.realpath(tempfile.mkdtemp(prefix="wavetank-")), os.getpid()
+        weakref.finalize(self, lambda: shutil.rmtree(folder) if os.getpid() == owner else None)
+        return folder
+
+    def download(self, what: str, *commands: Sequence[str]) -> str:
+        """Run commands that fill a new directory, if downloads are allowed, and return it."""
+        if not self.options.download:
+            raise self.remote(what)
+
+        def fetch() -> str:
+            self.on_progress(f"downloading {what}")
+            folder = tempfile.mkdtemp(dir=self.downloads)
+            try:
+                for command in commands:
+                    self.run(command, folder)
+            except NotRendered as error:
+                fix = error.fix or "check its address and your login, or --exclude the release"
+                reason = f"{what} was not downloaded: {error.reason}"
+                raise NotRendered(reason, fix, Obstacle.UNAVAILABLE) from None
+            return folder
+
+        return self.once(commands, fetch)
+
+    def run(self, command: Sequence[str], folder: str) -> str:
+        """Run a tool without a cluster, and return its output. Raises ``NotRendered``."""
+        tool = command[0]
+        if (program := shutil.which(tool)) is None:
+            raise NotRendered(f"{tool} is not on the PATH", f"install {tool}", Obstacle.UNAVAILABLE)
+        env = {**os.environ, "KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0"}
+        for name in ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"):  # set in a Git hook
+            env.pop(name, None)
+        if not self.options.download:
+            env["GIT_ALLOW_PROTOCOL"] = "none"
+        if not self.options.plugins:
+            env["HELM_PLUGINS"] = os.path.join(folder, "no-plugins")
+        try:
+            done = subprocess.run(
+                [os.path.abspath(program), *command[1:]],
+                cwd=folder,
+                env=env,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                timeout=TOOL_SECONDS,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            raise NotRendered(f"{tool} did not finish within {TOOL_SECONDS} seconds") from None
+        except (OSError, ValueError) as error:
+            raise NotRendered(f"{tool} cannot be run: {error}") from None
+        if done.returncode:
+            raise NotRendered(f"{tool} failed: {_shorten(done.stderr, folder)}")
+        return done.stdout.decode(errors="replace")
+
+
+def _shorten(stderr: bytes, stage: str) -> str:
+    """Return a tool's error on one line. Both tools put the cause last."""
+    text = stderr.decode(errors="replace").replace(stage, "").replace(os.getcwd() + "/", "")
+    text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
+    text = " ".join(text.split())
+    return text if len(text) <= MAX_REASON else f"{text[:100]} ... {text[100 - MAX_REASON :]}"

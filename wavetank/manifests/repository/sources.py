@@ -1,0 +1,132 @@
+"""Finds what Flux and Argo CD refer to: other objects, and the checkout behind a Git URL."""
+
+from __future__ import annotations
+
+import os
+import re
+from base64 import b64decode
+from contextlib import suppress
+from pathlib import Path
+
+from attrs import define, field
+
+from wavetank.manifests.documents import ENCRYPTED, Document
+from wavetank.manifests.repository.plain_files import read_file
+from wavetank.manifests.repository.renderer import NotRendered
+from wavetank.manifests.repository.workspace import Draft, Workspace, git_root
+from wavetank.support.errors import BadInput
+
+
+class NotYetKnown(Exception):
+    """An object is needed that another release of the cluster may still define."""
+
+
+@define
+class KnownObjects:
+    """The objects that a cluster's releases have defined so far, by title.
+
+    ``can_wait``: there are other releases to render before an absent object is given up.
+    """
+
+    space: Workspace
+    objects: dict[str, Document] = field(factory=dict)
+    can_wait: bool = True
+    _written: dict[str, list[Document]] = field(factory=dict)
+
+    def find(self, draft: Draft, kind: str, namespace: str, name: str) -> Document | None:
+        """Return an object of the cluster, or else the only such object in the repository."""
+        found = self.objects.get(f"{kind} {namespace}/{name}")
+        if found is None and self.can_wait:
+            raise NotYetKnown
+        if found is None:
+            written = self.written(kind, name)
+            alike = {d.text: d for d in written if d.get("metadata.namespace") in ("", namespace)}
+            found = alike.popitem()[1] if len(alike) == 1 else None
+        draft.inputs.append(found and found.text)
+        return found
+
+    def written(self, kind: str, name: str = "") -> list[Document]:
+        """Return the objects of a kind, with this name if one is given, in the unrendered files."""
+        if kind not in self._written:
+            found = self._written[kind] = []
+            mark = re.compile(rf"(?m)^kind: *{re.escape(kind)}\b".encode())
+            for file in self.space.files:
+                with suppress(BadInput):  # it is reported when its own release is read
+                    if mark.search(self.space.tree.read(file)):
+                        found += read_file(self.space, file).documents
+        return [d for d in self._written[kind] if d.get("kind") == kind and name in ("", d.name)]
+
+
+def data_of(document: Document) -> dict[str, str | None]:
+    """Return the data of a ConfigMap or Secret, with None for each encrypted value."""
+    data = {key: str(value) for key, value in document.get("data", {}).items()}
+    is_secret = document.kind == "Secret"
+    for key, value in data.items() if is_secret else ():
+        try:
+            data[key] = b64decode(value).decode()
+        except ValueError:
+            data[key] = ENCRYPTED
+    data |= {key: str(value) for key, value in document.get("stringData", {}).items()}
+    return {k: None if ENCRYPTED in v or (is_secret and v == "{}") else v for k, v in data.items()}
+
+
+def own_root(draft: Draft, path: str) -> str:
+    """Return the root of the repository that defines a release.
+
+    Without Git, that is the nearest directory above the definition in which ``path`` exists.
+    """
+    tree = draft.space.tree
+    file = Path(tree.resolve(draft.place.file))
+    root = git_root(str(file.parent))
+    above = [str(each) for each in file.parents[:-1] if each.is_relative_to(root or "/")]
+    given = [each for each in map(tree.resolve, draft.space.paths) if each in above]
+    candidates = [root, *given] if root else [*given, *above, os.getcwd()]
+    return next((each for each in candidates if tree.is_dir(f"{each}/{path}")), candidates[0])
+
+
+def checkout_of(draft: Draft, url: str, revision: str, path: str) -> str:
+    """Return the directory that holds a Git repository, in which ``path`` is wanted.
+
+    The user's own repository is recognised by its remotes. A fork has the same name and the path.
+    """
+    space, address = draft.space, _address(url)
+    for known, folder in space.renderer.options.sources.items():
+        if _address(known) == address:
+            return space.tree.resolve(folder)
+    root = own_root(draft, path)
+    remotes = space.renderer.once(("remotes", root), lambda: _remotes(space, root))
+    is_namesake = os.path.basename(address) in map(os.path.basename, (*remotes, root.lower()))
+    is_likely = is_namesake or (not remotes and path.strip("./"))
+    if address in remotes or (is_likely and space.tree.is_dir(f"{root}/{path}")):
+        return root
+    fetch = ("git", "fetch", "--quiet", "--depth=1", "--", url, revision or "HEAD")
+    checkout = ("git", "checkout", "--quiet", "FETCH_HEAD")
+    try:
+        return space.renderer.download(f"repository {address}", ("git", "init"), fetch, checkout)
+    except NotRendered as why:
+        fix = f"{why.fix}; if you have a checkout, pass --source URL=DIRECTORY"
+        raise NotRendered(why.reason, fix, why.obstacle) from None
+
+
+def directory_in(draft: Draft, root: str, path: str) -> str:
+    """Return a directory of a checkout. Raises ``NotRendered`` if it does not exist."""
+    folder = draft.space.within(root, path.lstrip("/"))
+    if not draft.space.tree.is_dir(folder):
+        draft.require_included(folder)
+        raise NotRendered(f"its path {path} does not exist")
+    return folder
+
+
+def _address(url: str) -> str:
+    """Return ``host/owner/name``, without scheme, credentials and port."""
+    bare = re.sub(r"^([\w+]+://)?([^/@]*@)?", "", url.lower())
+    return re.sub(r":(\d+/)?", "/", bare).rstrip("/").removesuffix(".git")
+
+
+def _remotes(space: Workspace, root: str) -> list[str]:
+    command = ("git", "config", "--local", "--get-regexp", r"^remote\..*\.url$")
+    try:
+        urls = [line.partition(" ")[2] for line in space.renderer.run(command, root).splitlines()]
+    except NotRendered:
+        return []
+    return [_address(url) for url in urls if ":" in url and not url.startswith("file:")]

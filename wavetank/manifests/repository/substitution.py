@@ -1,0 +1,60 @@
+"""Replaces ``${NAME}`` as Flux does after a build, with the string functions of the shell."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from fnmatch import fnmatchcase
+
+_VARIABLE = re.compile(r"\$\$|\$\{(#?)([A-Za-z_]\w*)((?:\$\{[^{}]*}|[^}\n])*+)}")
+_CASES: dict[str, Callable[[str], str]] = {
+    "": lambda value: value,
+    "^^": str.upper,
+    ",,": str.lower,
+    "^": lambda value: value[:1].upper() + value[1:],
+    ",": lambda value: value[:1].lower() + value[1:],
+}
+
+
+def substitute(text: str, lookup: Callable[[str, bool], str]) -> str:
+    """Replace all variables. ``lookup`` gets a name, and whether the expression has a default."""
+
+    def replace(found: re.Match[str]) -> str:
+        if found[0] == "$$":
+            return "$"
+        if default := re.match(r":[-=?+]|=", found[3]):
+            return lookup(found[2], True) or substitute(found[3][default.end() :], lookup)
+        value = lookup(found[2], False)
+        result = str(len(value)) if found[1] else _apply(value, found[3])
+        return found[0] if result is None else result
+
+    return _VARIABLE.sub(replace, text)
+
+
+def substitute_known(text: str, variables: Mapping[str, str]) -> str:
+    """Replace these variables, and leave all others as they are."""
+
+    def replace(found: re.Match[str]) -> str:
+        if found[2] not in variables:
+            return found[0]
+        return substitute(found[0], lambda name, _: variables.get(name, ""))
+
+    return _VARIABLE.sub(replace, text) if variables else text
+
+
+def _apply(value: str, function: str) -> str | None:
+    if function in _CASES:
+        return _CASES[function](value)
+    if found := re.fullmatch(r":(\d{1,9})(?::(\d{1,9}))?", function):
+        return value[int(found[1]) :][: int(found[2] or len(value))]
+    if found := re.fullmatch(r"/([/#%]?)([^/]+)/?(.*)", function):
+        mode, old, new = found.groups()
+        pattern = {"#": "^{}", "%": "{}$"}.get(mode, "{}").format(re.escape(old))
+        return re.sub(pattern, lambda _: new, value, count=0 if mode == "/" else 1)
+    if found := re.fullmatch(r"(##?|%%?)(.*)", function):
+        cuts = [(value[:n], value[n:]) for n in range(len(value) + 1)]
+        if found[1][0] == "%":
+            cuts = [(end, start) for start, end in reversed(cuts)]
+        kept = [rest for removed, rest in cuts if fnmatchcase(removed, found[2])] or [value]
+        return kept[0 if len(found[1]) == 1 else -1]
+    return None

@@ -1,0 +1,211 @@
+"""The files of one revision, and the record of those that releases use."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Any
+
+from attrs import define, evolve, field
+
+from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.file_tree import FileTree
+from wavetank.manifests.located_yaml import Located, ReaderWarning, SourceLocation, parse_documents
+from wavetank.manifests.repository.contents import Release
+from wavetank.manifests.repository.renderer import NotRendered, Renderer
+from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.support.errors import BadInput
+from wavetank.support.input_files import decode_text
+
+
+@define
+class Workspace:
+    """One revision of the input.
+
+    - ``paths``: as the user gave them.
+    - ``files``: the YAML and JSON files that were found there.
+    - ``passed_over``: those that are not manifests, each with the reason.
+    """
+
+    paths: tuple[str, ...]
+    tree: FileTree
+    renderer: Renderer
+    files: list[str] = field(factory=list)
+    passed_over: list[str] = field(factory=list)
+
+    def shown(self, path: str) -> str:
+        """Return a path as reports print it: relative, unless the user's paths are absolute."""
+        return os.path.abspath(path) if os.path.isabs(self.paths[0]) else os.path.relpath(path)
+
+    def text(self, path: str) -> str:
+        """Return a file's text. Raises ``BadInput``."""
+        return decode_text(self.tree.read(path), self.shown(path), lenient=True)
+
+    def settings(self, path: str) -> Document:
+        """Return the mapping in a file such as Chart.yaml. Raises ``BadInput``."""
+        name, text = self.shown(path), self.text(path)
+        return self.renderer.once(("settings", name, text), lambda: parse_mapping(text, name))
+
+    def files_below(self, folder: str) -> Iterator[str]:
+        """Yield all files below a directory. Raises ``BadInput`` for what cannot be read."""
+        for path, problem in self.tree.walk(folder):
+            if problem:
+                raise BadInput(f"{self.shown(path)}: cannot be read: {problem}")
+            yield path
+
+    def is_download(self, path: str) -> bool:
+        """Return whether a path is in the temporary directory for downloads."""
+        renderer = self.renderer
+        return renderer.options.download and os.path.abspath(path).startswith(renderer.downloads)
+
+    def excludes(self, path: str) -> bool:
+        """Return whether a pattern matches the path or a directory above it.
+
+        A pattern with a slash starts at the working directory, or at a path of the input.
+        """
+        patterns, whole = self.renderer.options.exclude, Path(os.path.abspath(path))
+        for start in map(os.path.abspath, (".", *self.paths)) if patterns else ():
+            names = whole.relative_to(start).parts if whole.is_relative_to(start) else ()
+            for pattern in map(os.path.normpath, patterns):
+                if any(fnmatchcase(name, pattern) for name in names):
+                    return True
+                if matches_glob(str(whole), os.path.normpath(os.path.join(start, pattern, "**"))):
+                    return True
+        return False
+
+    def excludes_title(self, title: str) -> bool:
+        """Return whether a pattern such as ``HelmRelease shop/*`` matches."""
+        return any(" " in p and fnmatchcase(title, p) for p in self.renderer.options.exclude)
+
+    def within(self, folder: str, reference: str) -> str:
+        """Return the path that a file in ``folder`` refers to, which must be in its repository."""
+        path = os.path.normpath(os.path.join(folder, reference))
+        root = git_root(self.tree.resolve(folder)) or "/"
+        if "\0" in path or not Path(self.tree.resolve(path)).is_relative_to(root):
+            raise NotRendered(f"{reference} is outside the repository")
+        return path
+
+
+@define
+class Draft:
+    """A release while it is rendered.
+
+    - ``place``: where it is defined.
+    - ``namespace``: that of the objects that name none, or "" if unknown.
+    - ``inputs``: all that defines it, for the digest of what is skipped.
+    - ``used``: the real paths of the files that it takes.
+    """
+
+    space: Workspace
+    name: str
+    place: SourceLocation
+    namespace: str = ""
+    tool: str = ""
+    cluster: str = ""
+    may_lack_values: bool = False
+    inputs: list[object] = field(factory=list)
+    used: set[str] = field(factory=set)
+    documents: list[Document] = field(factory=list)
+    unread: list[Unread] = field(factory=list)
+    warnings: list[ReaderWarning] = field(factory=list)
+
+    def take(self, path: str) -> bytes:
+        """Return a file's content, and record that this release uses it."""
+        real = self.space.tree.resolve(path)
+        self.used.add(real)
+        content = self.space.tree.read(self.space.shown(real))
+        self.inputs.append(content)
+        return content
+
+    def add(self, documents: Iterable[Document]) -> None:
+        """Add rendered objects. Those from a download are located at the release's definition."""
+        for each in documents:
+            if self.space.is_download(each.place.file):
+                each = each.moved_to(evolve(self.place, template=each.place.template))
+            item = each.in_namespace(self.namespace).item
+            self.documents.append(Document(item, evolve(each.place, release=self.name)))
+
+    def skip(self, why: NotRendered) -> None:
+        """Record that the release, or a part of it, is not rendered."""
+        fix = why.fix or "correct it, or --exclude it"
+        place = evolve(self.place, release=self.name)
+        found = Unread(self.name, why.reason, place, fix, self.namespace, obstacle=why.obstacle)
+        self.unread.append(found)
+
+    @contextmanager
+    def attempt(self) -> Iterator[None]:
+        """Record a failure of the block as the reason for skipping."""
+        try:
+            yield
+        except NotRendered as why:
+            self.skip(why)
+        except (BadInput, OSError) as error:
+            self.skip(NotRendered(str(error)))
+
+    def require_included(self, path: str) -> None:
+        """Raise ``NotRendered`` if the user has excluded this release, or its path."""
+        paths = path, self.place.file
+        if self.space.excludes_title(self.name) or any(map(self.space.excludes, paths)):
+            raise NotRendered("it is excluded", obstacle=Obstacle.EXCLUDED)
+
+    def finish(self) -> Release:
+        """Return the release."""
+        unread = self.unread
+        digest = digest_of(*self.inputs) if unread else ""
+        return Release(
+            self.name,
+            tuple(self.documents),
+            tuple(dict.fromkeys(evolve(each, digest=each.digest or digest) for each in unread)),
+            tuple(self.warnings),
+            self.tool,
+            self.cluster,
+            may_lack_values=self.may_lack_values,
+        )
+
+
+def parse_mapping(text: str, name: str) -> Document:
+    """Return the first document of a text, which must be a mapping or empty."""
+    place = SourceLocation(name, 1, 1)
+    _, item = next(parse_documents(text, name, is_stream=False), (1, Located({}, 1)))
+    if not isinstance(item.value, dict):
+        raise place.error("expected a mapping")
+    return Document(item, place)
+
+
+def merge_values(base: Any, other: Any) -> Any:
+    """Merge mappings recursively. Any other value of ``other`` replaces that of ``base``."""
+    if not (isinstance(base, dict) and isinstance(other, dict)):
+        return other
+    return base | {key: merge_values(base.get(key), value) for key, value in other.items()}
+
+
+def git_root(path: str) -> str:
+    """Return the root of the Git work tree around an absolute path, or ""."""
+    while not os.path.exists(os.path.join(path, ".git")):
+        if path == (path := os.path.dirname(path)):
+            return ""
+    return path
+
+
+def matches_glob(path: str, pattern: str) -> bool:
+    """Match a path against a pattern in which only ``**`` spans directories."""
+
+    def matches(names: list[str], parts: list[str]) -> bool:
+        if parts[:1] == ["**"]:
+            return any(matches(names[n:], parts[1:]) for n in range(len(names) + 1))
+        if not names or not parts:
+            return names == parts
+        is_same = names[0] == parts[0] or fnmatchcase(names[0], parts[0])
+        return is_same and matches(names[1:], parts[1:])
+
+    return any(matches(path.split("/"), each.split("/")) for each in expand_braces(pattern))
+
+
+def expand_braces(pattern: str) -> list[str]:
+    """Return the alternatives of a pattern with one group such as ``{a,b}``."""
+    found = re.fullmatch(r"(.*?)\{(.*?)}(.*)", pattern)
+    return [found[1] + each + found[3] for each in found[2].split(",")] if found else [pattern]
