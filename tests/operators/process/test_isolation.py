@@ -84,7 +84,7 @@ def test_mounts_reach_children_and_leave_the_host_unchanged(in_fork):
             Path("/tmp"): folder / "empty",
         }
         script = f"cat {top}/certs/key {top}/certs/inner/file; ls {folder}/hidden; : >{folder}.new"
-        (namespaces := Namespaces()).mount(mounts, folder / "root", ())
+        (namespaces := Namespaces()).mount(mounts, [folder])
         with namespaces.entered():
             output = subprocess.check_output(["/bin/sh", "-c", script], text=True)
         return output.split(), top.exists(), Path(f"{folder}.new").exists(), str(Path.cwd())

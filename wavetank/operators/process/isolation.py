@@ -17,11 +17,16 @@ from contextlib import closing, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
+from wavetank.support.interrupts import defer_interrupts
+
 _NEW_USER, _OWN_ROOT = 0x10000000, 0x200
 _NAMESPACES = {"net": 0x40000000, "uts": 0x04000000, "mnt": 0x00020000}
 _BIND, _RECURSIVE, _UNBINDABLE, _PRIVATE = 0x1000, 0x4000, 0x20000, 0x40000
 _SET_INTERFACE_FLAGS, _UP = 0x8914, 1
 _CAP_SYS_ADMIN = 21
+_NEW_ROOT = Path("/proc/sys")
+"""Where the private root is mounted. It shows the host's files, so it must never be below a
+temporary folder, whose removal would reach them."""
 
 
 @cache
@@ -37,7 +42,7 @@ def why_not_isolated() -> str:
             _enter_user_namespace()
             with _returning():
                 _unshare()
-                _call("mount", b"tmpfs", b"/proc", b"tmpfs", 0, None)
+                _call("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
             code = 0
         except OSError as error:
             code = error.errno or code
@@ -104,11 +109,11 @@ class Namespaces:
             with self.entered():
                 socket.sethostname(name[:63])
 
-    def mount(self, mounts: Mapping[Path, Path], scratch: Path, keep: Collection[Path]) -> None:
+    def mount(self, mounts: Mapping[Path, Path], keep: Collection[Path]) -> None:
         """Show each source at its target path inside. See :func:`_mount_privately`."""
         if self._place is not None and mounts:
             with closing(self._place), self.entered():
-                _mount_privately(mounts, scratch, keep)
+                _mount_privately(mounts, keep)
                 self._place = _Place()
 
     def close(self) -> None:
@@ -143,11 +148,13 @@ class _Place:
 
 @contextmanager
 def _returning() -> Iterator[None]:
-    with closing(_Place()) as before:
+    with defer_interrupts() as interrupts, closing(_Place()) as before:
         try:
             yield
         finally:
             before.enter()
+    if interrupts:
+        raise KeyboardInterrupt
 
 
 def _is_privileged() -> bool:
@@ -178,15 +185,15 @@ def _unshare() -> None:
         Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").write_bytes(b"0")
 
 
-def _mount_privately(mounts: Mapping[Path, Path], scratch: Path, keep: Collection[Path]) -> None:
+def _mount_privately(mounts: Mapping[Path, Path], keep: Collection[Path]) -> None:
     """Show each source at its target path.
 
-    Mount points must not be created on the host, so the root becomes a copy in memory, at the new
-    directory ``scratch``, whose entries are bound to the real ones. A mount hides what its target
-    holds, unless that includes a path in ``keep``; then it adds to it.
+    Mount points must not be created on the host, so the root becomes a copy in memory, whose
+    entries are bound to the real ones. A mount hides what its target holds, unless that includes a
+    path in ``keep``; then it adds to it.
     """
     folder = Path.cwd()
-    kept = {above for each in (*keep, scratch, folder) for above in _lineage(each.resolve())}
+    kept = {above for each in (*keep, folder) for above in _lineage(each.resolve())}
     sources: dict[Path, Path] = {}
     copied: set[Path] = set()
     for target, source in sorted((each.resolve(), source) for each, source in mounts.items()):
@@ -196,12 +203,11 @@ def _mount_privately(mounts: Mapping[Path, Path], scratch: Path, keep: Collectio
         else:
             copied.update(target.parents)
             sources[target] = source
-    scratch.mkdir()
-    _call("mount", b"tmpfs", bytes(scratch), b"tmpfs", 0, None)
-    _call("mount", None, bytes(scratch), None, _UNBINDABLE, None)
+    _call("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
+    _call("mount", None, bytes(_NEW_ROOT), None, _UNBINDABLE, None)
 
     def inside(path: Path) -> Path:
-        return scratch / path.relative_to("/")
+        return _NEW_ROOT / path.relative_to("/")
 
     for directory in sorted(copied):
         if sources.keys().isdisjoint(_lineage(directory)):
@@ -215,7 +221,7 @@ def _mount_privately(mounts: Mapping[Path, Path], scratch: Path, keep: Collectio
     for target, source in sorted(sources.items()):
         inside(target).parent.mkdir(parents=True, exist_ok=True)
         _bind(source, inside(target))
-    os.chroot(scratch)
+    os.chroot(_NEW_ROOT)
     os.chdir(folder)
 
 

@@ -180,7 +180,7 @@ class OperatorPod:
         program = shutil.which(self._command[0]) or self._command[0]
         keep = [Path(each) for each in (*_SYSTEM_PATHS, program, *self._command[1:2])]
         try:
-            self.namespaces.mount(sources, self._home / "root", keep)
+            self.namespaces.mount(sources, [*keep, self._home])
         except OSError as error:
             raise BadInput(
                 f"cannot mount the operator's volumes ({error}); WAVETANK_ISOLATION=0 runs it "
@@ -268,5 +268,8 @@ class OperatorPod:
             yield f"volumes{how}: {', '.join(paths)}"
         if container.absent:
             yield f"not in the manifests: {', '.join(container.absent)}"
-        if skipped := self._manager.template["spec"].get("initContainers"):
-            yield f"init containers are not run: {', '.join(each['name'] for each in skipped)}"
+        spec = self._manager.template["spec"]
+        others = [each["name"] for each in (*spec.get("initContainers", ()), *spec["containers"])]
+        others.remove(self._manager.container["name"])
+        if others:
+            yield f"containers that are not run: {', '.join(others)}"
