@@ -13,12 +13,24 @@ from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.api.wire import Json, Rest
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 EPHEMERAL_CLAIMS = "wavetank.dev/ephemeral-claims"
 """Annotation of a pod whose generic ephemeral volumes get claims. Elsewhere they are ignored."""
+
+NOT_ATTACHED = "wavetank.dev/not-attached"
+"""Annotation of a CSI volume, or its class, for its driver's ``attachRequired: false``."""
+
+_MOUNTED_SOURCES = frozenset({"nfs", "hostPath", "local", "cephfs", "glusterfs", "azureFile"})
+
+
+def is_attachable(volume: PersistentVolume) -> bool:
+    """Return whether the volume's plugin is an ``AttachableVolumePlugin`` (pkg/volume)."""
+    is_marked = NOT_ATTACHED in volume.metadata.annotations
+    return not is_marked and _MOUNTED_SOURCES.isdisjoint(volume.spec.rest)
 
 
 def claims_of(pod: Pod) -> Iterator[str]:

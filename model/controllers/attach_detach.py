@@ -9,11 +9,18 @@ not unmount within six minutes, the volume is force-detached, even if something 
 
 The real controller keeps its own record of attachments (``ActualStateOfWorld``), which is not
 subject to cache lag. This model instead reads the nodes from the API server before it attaches.
+It also lists volumes that need no attachment, such as NFS, but never makes them wait for a detach.
 """
 
 from __future__ import annotations
 
-from wavetank.model.api.attachment import attached_to, claims_of, in_use_on, with_attached
+from wavetank.model.api.attachment import (
+    attached_to,
+    claims_of,
+    in_use_on,
+    is_attachable,
+    with_attached,
+)
 from wavetank.model.api.claims import modes_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
@@ -109,8 +116,9 @@ def _wanted(view: View) -> dict[str, set[str]]:
 
 
 def _may_be_on_several(volume: PersistentVolume | None) -> bool:
-    modes = () if volume is None else modes_of(volume)
-    return not SEVERAL_NODES.isdisjoint(modes)
+    if volume is None:
+        return False
+    return not (is_attachable(volume) and SEVERAL_NODES.isdisjoint(modes_of(volume)))
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:

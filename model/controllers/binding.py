@@ -14,7 +14,7 @@ PersistentVolume. Otherwise claims are not managed here.
 
 from __future__ import annotations
 
-from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.attachment import NOT_ATTACHED, claims_of
 from wavetank.model.api.claims import (
     BY_HAND,
     SELECTED_NODE,
@@ -200,7 +200,8 @@ def provisioned(
         of.metadata.name,
         Rest(rest),
     )
-    return with_claim(PersistentVolume(ObjectMeta(name, ""), spec), claim)
+    marks = FrozenMap({NOT_ATTACHED: "true"} if NOT_ATTACHED in of.metadata.annotations else {})
+    return with_claim(PersistentVolume(ObjectMeta(name, "", annotations=marks), spec), claim)
 
 
 def told_of(volume: PersistentVolume) -> Rest:

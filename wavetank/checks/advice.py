@@ -29,6 +29,7 @@ OUTAGES = frozenset({"drain-outage", "rollout-outage", "zone-loss-outage", "node
 
 EXPLAIN_MISSING_PODS = frozenset(
     {UNSATISFIABLE.id, "host-port-conflict", "missing-dependency", "quorum-never-forms"}
+    | {"container-refused"}
 )
 """The findings that give the cause if their workload's pods never become ready."""
 

@@ -109,6 +109,8 @@ class ManifestFinding:
     - ``subject``: what tells it from other findings of its type about that object, such as a port
       or a key. By default that is ``missing``.
     - ``missing``: kind and key of the absent object, if that is the cause.
+    - ``meant``: kind and key of the object of the input that was evidently meant in its place.
+    - ``supplier``: what may supply the absent object, which makes the finding a note.
     - ``mentions``: kind and key of the other objects involved, such as the workload of a Service.
     - ``reasons``: the causes that a simulation observed.
     - ``remedies``: what the suggestion advises.
@@ -132,6 +134,8 @@ class ManifestFinding:
     place: SourceLocation | None = field(default=None, kw_only=True)
     subject: str = field(default="", kw_only=True)
     missing: str = field(default="", kw_only=True)
+    meant: str = field(default="", kw_only=True)
+    supplier: str = field(default="", kw_only=True)
     mentions: tuple[str, ...] = field(default=(), kw_only=True)
     reasons: frozenset[Reason] = field(default=frozenset(), kw_only=True)
     remedies: tuple[Remedy, ...] = field(default=(), kw_only=True)

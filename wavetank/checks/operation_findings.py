@@ -16,7 +16,7 @@ from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rejected_pods import WITHIN_LIMITS, explain_rejection
 from wavetank.checks.routine_operations import OperationFailure
-from wavetank.checks.rules.budgets import OVERLAP
+from wavetank.checks.rules.budgets import OPERATED, OVERLAP
 from wavetank.checks.rules.claims import (
     ADD_CLASS_OR_VOLUME,
     NO_VOLUME,
@@ -214,7 +214,7 @@ def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
         return True
     if outcome.invariant == "planned_node_drain_completes":
         is_twice = cause.is_a(OVERLAP)
-        return is_twice or (is_same and cause.is_a(DRAIN_BLOCKED))
+        return is_twice or (is_same and cause.is_a(DRAIN_BLOCKED, OPERATED))
     if outcome.invariant == "service_keeps_ready_pod_during_operations":
         return (
             is_same

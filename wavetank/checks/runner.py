@@ -39,6 +39,7 @@ from wavetank.checks.rules.operations import CHURN, PODS_REJECTED, ROLLOUT_OUTAG
 from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
+from wavetank.checks.unknown_objects import lower_if_supplied
 from wavetank.checks.upgrade.plan import Upgrade, plan_upgrade, with_surroundings
 from wavetank.checks.upgrade.releases import plan_releases
 from wavetank.extensions import loaded_extensions
@@ -103,7 +104,7 @@ def run_static_checks(
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
     for causes in declared("STATIC_CHECKS"):
-        yield from causes(manifests)
+        yield from (lower_if_supplied(each, manifests) for each in causes(manifests))
 
 
 def _downgrade_for_generated_nodes(cause: ManifestFinding) -> ManifestFinding:

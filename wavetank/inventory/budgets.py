@@ -70,6 +70,12 @@ def blocks_drains(budget: PodDisruptionBudget, owned: Sequence[OwnedPods]) -> bo
     )
 
 
+def operator_of(budget: PodDisruptionBudget) -> str:
+    """Return the custom resource that owns the budget, such as ``Cluster db``, or ""."""
+    owners = budget.metadata.owner_references
+    return next((f"{each.kind} {each.name}" for each in owners if "." in each.api_version), "")
+
+
 def describe_limit(budget: PodDisruptionBudget) -> str:
     """Return the budget's limit for messages, such as ``maxUnavailable 1``."""
     if budget.spec.max_unavailable is not None:

@@ -1,6 +1,6 @@
 """Calls between workloads: the addresses in their environment, commands and mounted ConfigMaps.
 
-Secrets are not read, so that their values cannot reach a message.
+Addresses in Secrets are kept apart, so that their values cannot reach a message.
 """
 
 from __future__ import annotations
@@ -104,6 +104,20 @@ def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
         for address in in_text(text, bare=False):
             address = Address(address.host) if address.is_implied else address
             yield Call(workload, spec.containers[0], address, where, path, in_file=True)
+
+
+def calls_in_secrets(manifests: Manifests) -> Iterator[Call]:
+    """Yield the addresses in the ``stringData`` of mounted Secrets. They must not be printed."""
+    secrets = {f"Secret {key_of(e)}": e.rest.get("stringData") for e in manifests.of_kind("Secret")}
+    for workload in all_pod_sources(manifests):
+        container, path = workload.spec.containers[0], f"{pod_spec_path(workload)}.volumes"
+        for each in dict.fromkeys(in_volumes(template_pod(workload))):
+            files = secrets.get(each.name) or {}
+            for name in each.entries or files:
+                for address in in_text((files.get(name) or "")[:MAX_TEXT], bare=False):
+                    yield Call(
+                        workload, container, address, f"{name} of {each.name}", path, in_file=True
+                    )
 
 
 def mounted_files(manifests: Manifests, workload: Workload) -> Iterator[tuple[str, str, str]]:

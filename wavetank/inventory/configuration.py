@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from wavetank.invariants.plurals import format_count
+from wavetank.inventory.attachments import mark_if_unattached
 from wavetank.inventory.devices import device_objects
 from wavetank.inventory.failing_containers import failing_images
 from wavetank.inventory.installation import as_initial_object, as_installed, is_initial_object
@@ -48,6 +49,7 @@ def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
     ]
     objects += map(as_initial_object, device_objects(manifests, nodes))
     objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
+    objects = [*generate_pod_classes(manifests), *objects, *generate_storage_classes(manifests)]
     images = sorted(
         {
             container.image
@@ -61,7 +63,7 @@ def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
     config = KubeConfig(
         schedulers=build_scheduler_configs(manifests),
         nodes=nodes,
-        objects=(*generate_pod_classes(manifests), *objects, *generate_storage_classes(manifests)),
+        objects=tuple(mark_if_unattached(manifests, each) for each in objects),
         edits=tuple(generate_versions(manifests.objects)),
         images=(*new, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),

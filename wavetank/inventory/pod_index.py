@@ -10,7 +10,12 @@ from attrs import define, evolve, field
 
 from wavetank.compat.imports import warn_deprecated
 from wavetank.inventory.admission import Admission
-from wavetank.inventory.budgets import KINDS_WITHOUT_SCALE, OwnedPods, compute_budget_status
+from wavetank.inventory.budgets import (
+    KINDS_WITHOUT_SCALE,
+    OwnedPods,
+    compute_budget_status,
+    operator_of,
+)
 from wavetank.inventory.creation import Creation, PodCreator
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -60,6 +65,7 @@ class PodIndex:
     - ``written_off``: the pods that are stuck terminating and need no replacement.
     - ``excess``: deprecated. It overrides entries of that property, and affects no plan.
     - ``rejected``: by owner, the latest attempt to create pods, if the API server rejected some.
+    - ``operated``: the pods that only their operator can move, with its custom resource.
     """
 
     config: SchedulerConfig
@@ -82,6 +88,7 @@ class PodIndex:
     _excess: dict[str, list[tuple[Any, str, int]]] = field(factory=dict, repr=False)
     creator: PodCreator = field(kw_only=True)
     rejected: dict[Owner, Creation] = field(factory=dict, kw_only=True)
+    operated: dict[str, str] = field(factory=dict, kw_only=True)
 
     @creator.default
     def _new_creator(self) -> PodCreator:
@@ -116,14 +123,23 @@ class PodIndex:
         return self.profiles.get(pod.spec.scheduler_name) or next(iter(self.profiles.values()))
 
     def count_budgets(self) -> None:
-        """Find the pods of each budget, and compute its expected and desired pod counts."""
+        """Find the pods of each budget, and compute its expected and desired pod counts.
+
+        An operator's budget that never allows a disruption is dropped: it holds the pods until the
+        operator has moved them, as a database operator does with its primary.
+        """
         alike: dict[str, dict[Any, list[str]]] = defaultdict(lambda: defaultdict(list))
         for key, pod in self.pods.items() if self.objects[PodDisruptionBudget.kind] else ():
             alike[pod.metadata.namespace][pod.metadata.labels].append(key)
-        for budget in self.objects[PodDisruptionBudget.kind]:
+        for budget in tuple(self.objects[PodDisruptionBudget.kind]):
             groups, selector = alike[budget.metadata.namespace].items(), budget.spec.selector
             keys = [key for labels, some in groups if matches(selector, labels) for key in some]
-            self.budgets[key_of(budget)] = evolve(budget, status=self._needs(budget, keys))
+            status = self._needs(budget, keys)
+            if keys and operator_of(budget) and status.desired_healthy >= status.expected_pods:
+                self.operated |= dict.fromkeys(keys, operator_of(budget))
+                self.objects[PodDisruptionBudget.kind].remove(budget)
+                continue
+            self.budgets[key_of(budget)] = evolve(budget, status=status)
             for key in keys:
                 self.guards[key] = (*self.guards.get(key, ()), key_of(budget))
 

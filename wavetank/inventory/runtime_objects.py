@@ -7,8 +7,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.inventory.container_settings import command_line_of, containers_of, environment_of
-from wavetank.inventory.workloads import all_pod_sources
+from wavetank.inventory.generated_secrets import SECRET_SOURCES
+from wavetank.inventory.permissions import policy_of, user_of
+from wavetank.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests import Manifests
+from wavetank.manifests.approximations import generated_secret_names
+from wavetank.model.apiserver.rbac import Access, allows
 from wavetank.model.same import once
 
 WORKLOAD_RESOURCES = ("pods", "deployments", "statefulsets", "daemonsets")
@@ -48,30 +52,84 @@ def has_operator(manifests: Manifests) -> bool:
     return manifests.may_make_more_pods or grants(manifests, ("create",), WORKLOAD_RESOURCES)
 
 
-def is_created_at_runtime(manifests: Manifests, kind: str, name: str) -> bool:
-    """Return whether a Job or an operator is configured to create this Secret or ConfigMap.
+def is_created_at_runtime(manifests: Manifests, title: str) -> bool:
+    """Return whether something is configured to create an object such as ``Secret shop/db``.
 
     Either its creation is requested, or a role allows it and a program's settings name the object.
+    The kinds in ``generated_secrets`` are left out.
     """
-    if name in _requested_names(manifests):
+    kind, _, key = title.partition(" ")
+    name = key.partition("/")[2]
+    if kind == "PersistentVolumeClaim":
+        return key.rstrip("0123456789") in _claim_prefixes(manifests)
+    if kind not in ("Secret", "ConfigMap"):
+        return False
+    if name in _requested_names(manifests) or creating_jobs(manifests, title):
         return True
-    may_create = grants(manifests, ("create",), (f"{kind.lower()}s",))
-    return may_create and name in _mentioned_names(manifests)
+    return name in _mentioned_names(manifests) and grants(manifests, ("create",), (_plural(kind),))
 
 
-def _settings(manifests: Manifests) -> Iterator[tuple[str, str]]:
-    """Yield (kind of workload, command line and environment) for each container."""
-    for workload in all_pod_sources(manifests):
-        for _, container in containers_of(workload):
-            variables = environment_of(manifests, workload.namespace, container).items()
-            yield workload.kind, " ".join((command_line_of(container), *map("=".join, variables)))
+def _plural(kind: str) -> str:
+    return f"{kind.lower()}s"
+
+
+def _claim_prefixes(manifests: Manifests) -> Iterator[str]:
+    for owner in manifests.of_kind("StatefulSet"):
+        for each in owner.spec.volume_claim_templates:
+            name = (each.get("metadata") or {}).get("name")
+            yield f"{owner.metadata.namespace}/{name}-{owner.metadata.name}-"
+
+
+@once
+def _creators(manifests: Manifests) -> dict[tuple[str, str], list[Workload]]:
+    found: dict[tuple[str, str], list[Workload]] = {}
+    for each in sorted(all_pod_sources(manifests), key=lambda each: "Job" not in each.kind):
+        rules = list(policy_of(manifests).rules_for(user_of(each), each.namespace))
+        for kind in ("Secret", "ConfigMap", "Service", "ServiceAccount"):
+            access = Access("create", "", _plural(kind), each.namespace)
+            if any(allows(rule, access) for rule in rules):
+                found.setdefault((kind, each.namespace), []).append(each)
+    return found
+
+
+def creators_of(manifests: Manifests, kind: str, namespace: str) -> list[Workload]:
+    """Return the workloads of a namespace, Jobs first, that may create this kind in it."""
+    return _creators(manifests).get((kind, namespace), [])
+
+
+def creating_jobs(manifests: Manifests, title: str) -> list[Workload]:
+    """Return the Jobs and CronJobs that may create the object, and whose setup names it."""
+    kind, _, key = title.partition(" ")
+    namespace, _, name = key.partition("/")
+
+    def names(job: Workload) -> Iterator[str]:
+        yield from _CREATED_NAME.findall(_settings(manifests, job))
+        for rule in policy_of(manifests).rules_for(user_of(job), namespace):
+            if _plural(kind) in (rule.get("resources") or ()):
+                yield from rule.get("resourceNames") or ()
+
+    creators = creators_of(manifests, kind, namespace)
+    return [each for each in creators if "Job" in each.kind and name in names(each)]
+
+
+def _settings(manifests: Manifests, workload: Workload) -> str:
+    """Return the command lines and the variables of all containers."""
+    return "\n".join(
+        " ".join((command_line_of(container), *map("=".join, variables.items())))
+        for _, container in containers_of(workload)
+        for variables in (environment_of(manifests, workload.namespace, container),)
+    )
 
 
 @once
 def _requested_names(manifests: Manifests) -> set[str]:
-    found = set(manifests.promised)
-    for kind, text in _settings(manifests):
-        found.update(_CREATED_NAME.findall(text) if kind in ("Job", "CronJob") else ())
+    found = {"kube-root-ca.crt"}
+    for resource in manifests.resources:
+        if resource.qualified_kind not in SECRET_SOURCES and resource.place.tree is not None:
+            found.update(generated_secret_names(resource.place.tree))
+    for workload in all_pod_sources(manifests):
+        if "Job" in workload.kind:
+            found.update(_CREATED_NAME.findall(_settings(manifests, workload)))
     for service in manifests.of_kind("Service"):
         annotations = service.metadata.annotations.items()
         found.update(value for key, value in annotations if key.endswith(SERVING_CERT_ANNOTATION))
@@ -83,7 +141,7 @@ def _requested_names(manifests: Manifests) -> set[str]:
 
 @once
 def _mentioned_names(manifests: Manifests) -> set[str]:
-    texts = [text for _, text in _settings(manifests)]
+    texts = [_settings(manifests, each) for each in all_pod_sources(manifests)]
     texts += (text for each in manifests.of_kind("ConfigMap") for text in each.data.values())
     found = {word for text in texts for word in re.findall(r"[a-z0-9][a-z0-9.-]*", text)}
     for rule in _rules(manifests):

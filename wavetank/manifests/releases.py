@@ -58,6 +58,7 @@ class Releases:
             elif not release and labels.get("app.kubernetes.io/managed-by") == "Helm":
                 release = f"Helm release {labels[INSTANCE]}" if INSTANCE in labels else ""
             self._names.setdefault(name, release)
+        self.count = len(set(self._names.values()) - {""})
 
     def of(self, obj: Any) -> str:
         """Return the name of the release, such as ``HelmRelease shop/web``, or "" if unknown."""
@@ -73,6 +74,11 @@ class Releases:
 def releases_of(manifests: Manifests) -> Releases:
     """Return the releases of these manifests, which are worked out once."""
     return Releases(manifests)
+
+
+def annotations_of(obj: Any) -> _Marks:
+    """Return the annotations of an object or a ``Resource``."""
+    return _marks(obj, "annotations") if isinstance(obj, Resource) else obj.metadata.annotations
 
 
 def _name_of(obj: Any) -> _Name:

@@ -50,9 +50,16 @@ def may_create_pods(kind: str) -> bool:
     return not is_config and adapter_for(kind) is None
 
 
+def is_delivery_kind(kind: str) -> bool:
+    """Return whether Flux or Argo CD installs releases with it. Those are read or listed unread."""
+    return kind.endswith(".toolkit.fluxcd.io") or (
+        kind.startswith("App") and kind.endswith(".argoproj.io")
+    )
+
+
 def find_pod_field(resource: Resource) -> str:
     """Return the path of a field that shows that the resource has pods of its own, or ""."""
-    if not may_create_pods(resource.qualified_kind):
+    if not may_create_pods(resource.qualified_kind) or is_delivery_kind(resource.qualified_kind):
         return ""
     return next(_pod_fields(resource.data.get("spec"), "spec"), "")
 

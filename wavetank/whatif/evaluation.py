@@ -198,6 +198,13 @@ class Evaluation:
             if any(list_unknown(manifests, key.partition("/")[0], facts.pods[key].spec))
         )
         answer.undecided = unknown and f"not evaluated: the resourceClaims of {unknown}"
+        if held := [s.pod for s in steps if s.verb == "evict" and s.pod in facts.operated]:
+            owners = abbreviate_names(facts.operated[key] for key in held)
+            reason = (
+                f"the drain ends only if the operator of {owners} releases "
+                f"{abbreviate_names(held)} from its PodDisruptionBudget, which is not simulated"
+            )
+            answer.undecided = "; ".join(filter(None, (answer.undecided, reason)))
 
     def with_more_nodes(
         self, after: PlannedCluster, event: NodeOperation, likes: Sequence[str]

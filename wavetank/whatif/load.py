@@ -345,7 +345,7 @@ def _note_assumptions(cluster: PlannedCluster) -> None:
             "pods that are already unschedulable stay Pending until capacity is available",
             *cluster.pending,
         )
-    if not facts.budgets:
+    if not (facts.budgets or facts.operated):
         facts.assume("no PodDisruptionBudget applies, because the input has none")
     for budget in facts.objects["PodDisruptionBudget"]:
         allowed = cluster.budget(key_of(budget)).status.disruptions_allowed

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.plurals import format_count
+from wavetank.inventory.attachments import needs_attachment
 from wavetank.inventory.budgets import describe_limit
 from wavetank.inventory.pod_index import Owner, PodIndex
 from wavetank.inventory.quotas import format_quota_amount
@@ -296,7 +297,8 @@ def _find_shared_claims(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Itera
     if moved := {key for pod in placed for key in claims_of(pod)}:
         users = Counter(key for pod in facts.pods.values() for key in set(claims_of(pod)) & moved)
         for claim in facts.objects["PersistentVolumeClaim"]:
-            if users[key_of(claim)] > 1 and set(modes_of(claim)) == {"ReadWriteOnce"}:
+            is_shared = users[key_of(claim)] > 1 and set(modes_of(claim)) == {"ReadWriteOnce"}
+            if is_shared and needs_attachment(facts.admission.manifests, claim):
                 yield key_of(claim)
 
 

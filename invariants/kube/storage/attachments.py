@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import machines, stored
 from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
 from wavetank.invariants.triggers import about, trigger
+from wavetank.model.api.attachment import NOT_ATTACHED
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -28,6 +29,9 @@ BINDER, ATTACH_DETACH_CONTROLLER = "persistentvolume-binder-controller", "attach
 
 MULTI_NODE_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 """The access modes that allow several nodes to use a volume."""
+
+MOUNTED_SOURCES = ("azureFile", "cephfs", "glusterfs", "hostPath", "local", "nfs")
+"""The volume sources without an attacher, for which nothing enforces ReadWriteOnce."""
 
 
 def attached_volumes(node: Node) -> set[str]:
@@ -59,9 +63,13 @@ def needed_volumes(pods: Iterable[Pod], view: Any) -> dict[str, set[str]]:
     return found
 
 
-def _is_single_node(volume: Any) -> bool:
+def is_single_node(volume: Any) -> bool:
+    """Return whether the volume can be attached to only one node at a time."""
     modes = volume.spec.rest.get("accessModes") or ()
-    return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes)
+    is_only_mounted = NOT_ATTACHED in volume.metadata.annotations or any(
+        each in volume.spec.rest for each in MOUNTED_SOURCES
+    )
+    return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes) and not is_only_mounted
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(VOLUME,))
@@ -72,9 +80,9 @@ def formerly_shared_volumes(
 
     Access modes are checked only before an attachment, so existing attachments remain.
     """
-    if seen.kind != VOLUME or seen.before is None or _is_single_node(seen.before):
+    if seen.kind != VOLUME or seen.before is None or is_single_node(seen.before):
         return names
-    return names | {seen.key} if seen.verb == "deleted" or _is_single_node(seen.obj) else names
+    return names | {seen.key} if seen.verb == "deleted" or is_single_node(seen.obj) else names
 
 
 @always(
@@ -96,7 +104,7 @@ def rwo_volume_attached_to_at_most_one_node(
             nodes_by_volume.setdefault(each["name"], []).append(node.metadata.name)
     for name, nodes in nodes_by_volume.items():
         volume = plane.object(VOLUME, name) if len(nodes) > 1 and name not in shared else None
-        if volume is not None and _is_single_node(volume):
+        if volume is not None and is_single_node(volume):
             yield (
                 f"single-node volume {name} is attached to nodes {' and '.join(nodes)} at the "
                 "same time"
@@ -154,7 +162,7 @@ def rwo_volume_used_on_at_most_one_node(
         if len({node for node, _ in users}) < 2 or name in shared:
             continue
         volume = plane.object(VOLUME, name)
-        if volume is None or _is_single_node(volume):
+        if volume is None or is_single_node(volume):
             who = " and ".join(f"pod {key} on node {node}" for node, key in users)
             yield about(name, f"{who} write to single-node volume {name} at the same time")
 
@@ -202,7 +210,7 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
                 if other != name and volume in volumes
             ]
             stored_volume = plane.object(VOLUME, volume)
-            if not others or (stored_volume and not _is_single_node(stored_volume)):
+            if not others or (stored_volume and not is_single_node(stored_volume)):
                 yield (
                     f"volume {volume} is not attached to node {name}, although a pod there is "
                     "waiting for it"

@@ -14,8 +14,8 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
-    MULTI_NODE_MODES,
     attached_volumes,
+    is_single_node,
     needed_volumes,
 )
 from wavetank.model.api.node import Node
@@ -54,10 +54,9 @@ def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[s
     wanted = needed_volumes(view.list(Pod), view).get(node.metadata.name, set())
     for name in sorted(attached_volumes(node) - attached_volumes(cached)):
         volume = view.get(PersistentVolume, name)
-        modes = () if volume is None else volume.spec.rest.get("accessModes") or ()
         if name not in wanted:
             yield f"{prefix}: it attaches volume {name}, which no pod on that node needs"
-        for other in view.list(Node) if not any(mode in MULTI_NODE_MODES for mode in modes) else ():
+        for other in view.list(Node) if volume is None or is_single_node(volume) else ():
             if other.metadata.name != node.metadata.name and name in attached_volumes(other):
                 yield (
                     f"{prefix}: it attaches single-node volume {name}, which is still attached to "

@@ -126,6 +126,8 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
         fix = f"add {near.namespace} to the term's namespaces"
     details = () if near is None else (describe_labels(near),)
     is_certain = near is not None or rule.selector is None
+    is_own = rule.selector is None or near is workload or rule.kind.startswith("topology")
+    missing = "" if is_own else f"Pod {''.join(rule.namespaces[:1])}/"
     if rule.kind == "required podAffinity":
         if getattr(owner.status, "ready_replicas", 0) and not manifests.of_kind("Pod"):
             return  # its pods were scheduled, next to pods that the dump lacks
@@ -142,6 +144,7 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
             Severity.WRONG if is_certain else Severity.WARNING,
             about=kind_and_key_of(owner),
             field_path=rule.path,
+            missing=missing,
             # Applied as an edit, because an experiment's objects lose an affinity to absent pods.
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled,
@@ -167,6 +170,7 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
         else Severity.NOTE,
         about=kind_and_key_of(owner),
         field_path=rule.path,
+        missing=missing,
         experiment=Experiment(affinity_and_spread_selectors_match_pods, (owner,)),
     )
 

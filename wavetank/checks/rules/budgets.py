@@ -11,7 +11,11 @@ from wavetank.checks.experiment import Experiment, drain_first_node
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.operations import ALLOW_ONE_DISRUPTION, DRAIN_BLOCKED, USE_INTEGER_BUDGET
-from wavetank.checks.rules.references import describe_labels, find_closest_workload
+from wavetank.checks.rules.references import (
+    describe_labels,
+    find_closest_workload,
+    find_meant_workload,
+)
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     pdb_does_not_allow_evicting_all_pods,
@@ -25,6 +29,7 @@ from wavetank.inventory.budgets import (
     blocks_drains,
     compute_budget_status,
     describe_limit,
+    operator_of,
 )
 from wavetank.inventory.workloads import (
     Workload,
@@ -44,6 +49,7 @@ ALLOWS_ALL = FindingType(
     "PodDisruptionBudget allows all pods to be evicted",
     "a budget guards nothing",
 )
+OPERATED = FindingType("drain-depends-on-operator", "Drain depends on an operator")
 OVERLAP = FindingType(
     "pdb-overlap", "Pod is selected by several PodDisruptionBudgets", "two budgets select one pod"
 )
@@ -56,7 +62,9 @@ def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
         guarded = selected_workloads(manifests, budget)
         for workload in guarded:
             guards.setdefault(workload.title, []).append(budget)
-        if not guarded:
+        if operator_of(budget) and _holds_all_pods(manifests, budget, guarded):
+            yield _report_operated(budget)
+        elif not guarded:
             yield from _check_empty_selection(manifests, budget)
         elif all(each.kind != "DaemonSet" for each in guarded):  # a drain skips DaemonSet pods
             yield from _check_allowed_disruptions(
@@ -65,6 +73,27 @@ def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
     for workload in workloads_of(manifests):
         if len(guards.get(workload.title, ())) > 1:
             yield _report_overlap(workload, guards[workload.title])
+
+
+def _holds_all_pods(manifests: Manifests, budget: Any, guarded: Sequence[Workload]) -> bool:
+    space, selector = budget.metadata.namespace, budget.spec.selector
+    pods = (each.metadata for each in manifests.of_kind("Pod"))
+    count = sum(each.namespace == space and matches(selector, each.labels) for each in pods)
+    owned = _as_owned_pods(guarded) or [OwnedPods("", count, None)]
+    return any(each.pods for each in owned) and blocks_drains(budget, owned)
+
+
+def _report_operated(budget: Any) -> ManifestFinding:
+    return ManifestFinding(
+        OPERATED,
+        (
+            f"{kind_and_key_of(budget)} ({describe_limit(budget)}) allows 0 disruptions, but the "
+            f"operator of {operator_of(budget)} may move its pods when their node is cordoned",
+        ),
+        "see how that operator handles a drain",
+        Severity.UNDECIDED,
+        about=kind_and_key_of(budget),
+    )
 
 
 def _at_min_replicas(manifests: Manifests, workload: Workload) -> Workload:
@@ -119,6 +148,8 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
         ),
         "remove it" if is_spare else "make its selector match the labels of the pod template",
         Severity.NOTE if is_spare else Severity.WARNING,
+        missing=f"Pod {meta.namespace}/",
+        meant=find_meant_workload(manifests, budget, selector.match_labels if selector else {}),
         about=kind_and_key_of(budget),
         experiment=Experiment(
             pdb_selects_at_least_one_pod, (budget, *(each.template_of for each in near))
@@ -195,5 +226,5 @@ def _check_allowed_disruptions(
     )
 
 
-FINDING_TYPES = (SELECTS_NO_PODS, ALLOWS_ALL, OVERLAP)
+FINDING_TYPES = (SELECTS_NO_PODS, ALLOWS_ALL, OPERATED, OVERLAP)
 STATIC_CHECKS = (check_budgets,)

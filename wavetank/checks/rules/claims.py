@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
@@ -17,6 +16,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
 )
+from wavetank.inventory.attachments import needs_attachment
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
     Workload,
@@ -65,11 +65,6 @@ SINGLE_NODE_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
 """The provisioner of StorageClasses whose volumes are created manually."""
 
-UNATTACHED_STORAGE = re.compile(
-    "local|hostpath|host-path|lvm|zfs|nfs|efs|file|smb|cephfs|no-provis"
-)
-"""Matches the classes and provisioners whose volumes never have to be detached from a node."""
-
 
 def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for claims that never bind, and for pods that wait for a shared volume."""
@@ -81,6 +76,7 @@ def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                 (f"{kind_and_key_of(claim)}: {why}; pods that use it do not start",),
                 ADD_CLASS_OR_VOLUME,
                 about=kind_and_key_of(claim),
+                missing=_absent_volume(manifests, claim),
                 experiment=Experiment(
                     pvc_is_eventually_bound,
                     (
@@ -93,10 +89,24 @@ def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     yield from _check_shared_claims(manifests)
 
 
+def _absent_volume(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
+    """Return the volume that an unbound claim lacks, or "" if the input has unsuitable ones."""
+    name, volumes = claim.spec.rest.get("volumeName", ""), manifests.of_kind("PersistentVolume")
+    is_absent = name or class_name(claim) not in map(class_name, volumes)
+    return f"PersistentVolume {name}" if is_absent else ""
+
+
 def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     """Return why the claim cannot bind, or "" if it may bind or the input does not tell."""
-    wanted = class_name(claim)
-    if wanted is None or claim.status.phase == "Bound" or claim.spec.rest.get("volumeName"):
+    wanted, name = class_name(claim), claim.spec.rest.get("volumeName")
+    known = [each.metadata.name for each in manifests.of_kind("PersistentVolume")]
+    is_bound, has_storage = (
+        claim.status.phase == "Bound",
+        known or manifests.of_kind("StorageClass"),
+    )
+    if name and name not in known and has_storage and not is_bound:
+        return f"PersistentVolume {name} is not in the manifests"
+    if wanted is None or is_bound or name:
         return ""
     classes = {each.metadata.name: each for each in manifests.of_kind("StorageClass")}
     of_class = classes.get(wanted)
@@ -136,7 +146,12 @@ def single_node_claims(manifests: Manifests, workload: Workload) -> list[Persist
 def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report Deployments in which a new pod waits for a volume that another pod holds."""
     for workload in workloads_of(manifests):
-        claims = single_node_claims(manifests, workload)
+        claims = [
+            each
+            for each in single_node_claims(manifests, workload)
+            if "ReadWriteOncePod" in each.spec.rest["accessModes"]
+            or needs_attachment(manifests, each)
+        ]
         if workload.kind != "Deployment" or not claims or not workload.replicas:
             continue
         spec, name = workload.spec, claims[0].metadata.name
@@ -173,7 +188,8 @@ def _must_move(
 ) -> bool:
     """Return whether a volume has to be detached for a new pod, which is usually on another node.
 
-    That is unknown for a volume that is created manually, and untrue of local and NFS volumes.
+    That is unknown for a volume that is created manually, and if unread input may set the default
+    class.
     """
     if any("ReadWriteOncePod" in claim.spec.rest["accessModes"] for claim in claims):
         return True
@@ -182,15 +198,13 @@ def _must_move(
     eligible = [n for n in nodes if all(n.metadata.labels.get(k) == v for k, v in selector)]
     if (nodes and len(eligible) < 2) or (affinity is not None and affinity.pod_affinity):
         return False
-    provisioners = {c.metadata.name: c.provisioner for c in manifests.of_kind("StorageClass")}
     manual = {class_name(volume) for volume in manifests.of_kind("PersistentVolume")}
 
     def is_attached(claim: PersistentVolumeClaim) -> bool:
         name = class_name(claim)
         if name == "" or name in manual or claim.spec.rest.get("volumeName"):
             return False
-        described = provisioners.values() if name is None else (name, provisioners.get(name, ""))
-        return not any(map(UNATTACHED_STORAGE.search, described))
+        return name is not None or not manifests.unread
 
     return any(map(is_attached, claims))
 

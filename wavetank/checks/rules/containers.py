@@ -1,7 +1,7 @@
 """Suspected conflicts of slow or memory-hungry containers with probes, limits and deadlines.
 
 Each is reported only if its experiment confirms it. A container is assumed only to behave as its
-annotation declares, and to need some memory.
+annotation declares, and to need some memory. One that the kubelet refuses is always reported.
 """
 
 from __future__ import annotations
@@ -15,8 +15,10 @@ from wavetank.invariants.operations.object_intent import (
     deployment_slow_start_meets_progress_deadline,
     healthy_container_does_not_restart_loop,
     liveness_probe_restarts_hung_container,
+    workload_pods_are_created_and_scheduled,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.inventory.container_settings import containers_of
 from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -28,6 +30,12 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import startup_probe
+from wavetank.model.kubelet.refusals import (
+    CONFIG_ERROR,
+    INVALID_IMAGE,
+    is_image_name,
+    runs_as_forbidden_root,
+)
 from wavetank.model.machines.behaviour import Behaviour
 
 NEVER_RESTARTED = FindingType(
@@ -39,6 +47,7 @@ KILLED = FindingType(
     "containers do not stay up",
     is_blocking=True,
 )
+REFUSED = FindingType("container-refused", "Kubelet refuses a container", is_blocking=True)
 DEADLINE_EXCEEDED = FindingType(
     "rollout-deadline-exceeded",
     "Rollout exceeds progressDeadlineSeconds",
@@ -153,5 +162,37 @@ def _suspect_progress_deadline(
         )
 
 
-FINDING_TYPES = (NEVER_RESTARTED, KILLED, DEADLINE_EXCEEDED)
+def check_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Report the first container of each workload that the model's kubelet refuses to create."""
+    for workload in all_pod_sources(manifests):
+        for path, container in containers_of(workload):
+            if container.image and not is_image_name(container.image):
+                field, reason, fix = (
+                    "image",
+                    INVALID_IMAGE,
+                    "write the image as NAME[:TAG][@DIGEST]",
+                )
+                why = f"{container.image!r} is not an image name"
+            elif runs_as_forbidden_root(workload.spec, container):
+                field, reason = "securityContext", CONFIG_ERROR
+                why = "it has runAsUser: 0 under runAsNonRoot: true"
+                fix = "set runAsNonRoot: false on this container, or use another user"
+            else:
+                continue
+            yield ManifestFinding(
+                REFUSED,
+                (f"container {container.name} of {workload.title} never starts ({reason}): {why}",),
+                fix,
+                about=workload.kind_and_key,
+                subject=f"container {container.name} {field}",
+                field_path=f"{path}.{field}",
+                experiment=Experiment(
+                    workload_pods_are_created_and_scheduled, (workload.template_of,), says=reason
+                ),
+            )
+            break
+
+
+FINDING_TYPES = (NEVER_RESTARTED, KILLED, REFUSED, DEADLINE_EXCEEDED)
+STATIC_CHECKS = (check_refusals,)
 CONFIRMED_CHECKS = (suspect_containers,)

@@ -11,7 +11,7 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.checks.timeline import summarize_run
-from wavetank.extensions import invariant_named
+from wavetank.extensions import invariant_named, loaded_extensions
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
@@ -72,6 +72,7 @@ def report_adapter_problems(manifests: Manifests) -> Iterator[ManifestFinding]:
             _SEVERITIES[problem.severity],
             about=resource.title,
             field_path=problem.path,
+            missing=problem.missing,
         )
 
 
@@ -84,9 +85,10 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
     }
     for resource in manifests.resources:
         kind = resource.qualified_kind
-        if kind not in manifests.skipped or resource.title in owners:
+        may_be_run = kind not in manifests.skipped and loaded_extensions()  # by a user's controller
+        if may_be_run or resource.title in owners:
             continue
-        if kind in _DEVICE_CLAIMS:
+        if kind in _DEVICE_CLAIMS and kind in manifests.skipped:
             story, path, stake = "asks for devices, which are not simulated", "", "placement"
         elif path := find_pod_field(resource):
             story, stake = f"has pods ({path}) that are not simulated", _stake(manifests, resource)

@@ -7,12 +7,14 @@ configured to create is not missing.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.call_graph import merge_alike
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -24,19 +26,23 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.installation import HELM_HOOK
+from wavetank.inventory.generated_secrets import generated_secrets
+from wavetank.inventory.installation import BLANK_SECRET_VALUE
 from wavetank.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
     class_references,
     config_references,
 )
-from wavetank.inventory.runtime_objects import is_created_at_runtime
+from wavetank.inventory.runtime_objects import creating_jobs, is_created_at_runtime
+from wavetank.inventory.suppliers import declared_names
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import Reference, in_volumes
 from wavetank.model.same import once
 from wavetank.support.errors import did_you_mean
@@ -53,15 +59,10 @@ MISSING_KEY = FindingType(
     "a pod needs a key that is not there",
     is_blocking=True,
 )
-HOOK_DEADLOCK = FindingType(
-    "helm-hook-deadlock",
-    "Helm hook needs an object that is installed later",
-    "an installation waits for its own hook",
-    is_blocking=True,
-)
 
 
-def _dependencies_of(workload: Workload) -> Iterator[Reference]:
+def dependencies_of(workload: Workload) -> Iterator[Reference]:
+    """Yield the objects without which the workload's pods do not start."""
     space = workload.namespace
     pod = Pod(ObjectMeta(workload.name, space), workload.spec)
     yield from (each for each in config_references(pod) if not each.optional)
@@ -79,49 +80,67 @@ def _dependencies_of(workload: Workload) -> Iterator[Reference]:
 
 def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for pods that cannot start with these manifests alone."""
+    # A missing claim also explains why each of its workloads is unschedulable.
+    return merge_alike(
+        (number if each.is_a(MISSING_KEY) or _lacks_claim(each) else each.missing, each)
+        for number, each in enumerate(_check_workloads(manifests))
+    )
+
+
+def _lacks_claim(finding: ManifestFinding) -> bool:
+    return finding.blames == (PersistentVolumeClaim.kind,)
+
+
+def _check_workloads(manifests: Manifests) -> Iterator[ManifestFinding]:
     present: dict[str, Any] = {kind_and_key_of(obj): obj for obj in manifests.objects}
     for workload in all_pod_sources(manifests):
         status, is_dumped = workload.template_of.status, bool(workload.template_of.metadata.uid)
         if any(getattr(status, name, 0) for name in ("ready_replicas", "number_ready", "ready")):
             continue  # its pods have started, and a dump is rarely complete
         reported = set()
-        is_awaited = workload.kind in ("Job", "Pod") and _is_pre_install_hook(workload.template_of)
-        for each in dict.fromkeys(_dependencies_of(workload)):
-            is_created_later = each.kind in ("Secret", "ConfigMap") and (
-                (each.name not in present or not present[each.name].data)
-                and is_created_at_runtime(manifests, each.kind, each.key.partition("/")[2])
-            )
-            if (
-                is_created_later
-                or each.name in reported
-                or (is_dumped and not manifests.of_kind(each.kind))
-            ):
+        for each in dict.fromkeys(dependencies_of(workload)):
+            if each.name in reported or (is_dumped and not manifests.of_kind(each.kind)):
                 continue
-            if each.name not in present:
+            if each.name in present or each.name in generated_secrets(manifests):
+                if each.entries:
+                    yield from _check_keys(manifests, workload, each, present.get(each.name))
+            elif not is_created_at_runtime(manifests, each.name):
                 reported.add(each.name)
-                missing = _report_missing(workload, each)
-                misplaced = _as_misplaced(manifests, workload, each, missing)
-                yield misplaced or _with_near_name(manifests, each, missing)
-            elif is_awaited and not _is_pre_install_hook(present[each.name]):
-                reported.add(each.name)
-                yield _report_hook_dependency(workload, each)
-            elif each.entries:
-                yield from _check_keys(workload, each, present[each.name])
+                missing = report_missing(workload, each)
+                yield (
+                    _as_other_target(manifests, each, missing)
+                    or _as_misplaced(manifests, workload, each, missing)
+                    or _with_near_name(manifests, each, missing)
+                )
 
 
 def workloads_without_claims(manifests: Manifests) -> set[str]:
     """Return the kind and key of each workload that is reported to lack a claim."""
-    findings = check_dependencies(manifests)
-    return {each.about for each in findings if each.blames == (PersistentVolumeClaim.kind,)}
+    return {each.about for each in _check_workloads(manifests) if _lacks_claim(each)}
 
 
 @once
 def _referenced(manifests: Manifests) -> set[str]:
     pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
     optional = {each.name for pod in pods for each in config_references(pod)}
-    return optional | {
-        each.name for w in all_pod_sources(manifests) for each in _dependencies_of(w)
-    }
+    return optional | {each.name for w in all_pod_sources(manifests) for each in dependencies_of(w)}
+
+
+def _as_other_target(
+    manifests: Manifests, needed: Reference, finding: ManifestFinding
+) -> ManifestFinding | None:
+    """Return an error if the resource with the Secret's name writes another, which no pod uses."""
+    for title, declarations in generated_secrets(manifests).items():
+        for source, name, _ in declarations if title not in _referenced(manifests) else ():
+            if needed.name == f"Secret {source.namespace}/{source.name}":
+                return evolve(
+                    finding,
+                    story=(f"{finding.story[0]}: {source.title} writes Secret {name}",),
+                    suggestion=f"refer to {name}, or let the {source.kind} write {source.name}",
+                    weight=Severity.WRONG,
+                    meant=title,
+                )
+    return None
 
 
 def _as_misplaced(
@@ -154,12 +173,12 @@ def _with_near_name(
     manifests: Manifests, needed: Reference, finding: ManifestFinding
 ) -> ManifestFinding:
     """Name an object with a similar name that no pod uses. For a claim, that is an error."""
-    space, _, name = needed.key.rpartition("/")
-    unused = [
-        obj.metadata.name
-        for obj in manifests.of_kind(needed.kind)
-        if obj.metadata.namespace == space and kind_and_key_of(obj) not in _referenced(manifests)
-    ]
+    name = needed.key.rpartition("/")[2]
+    prefix, spare = (
+        needed.name.removesuffix(name),
+        declared_names(manifests) - _referenced(manifests),
+    )
+    unused = sorted(each.removeprefix(prefix) for each in spare if each.startswith(prefix))
     is_claim = needed.kind == PersistentVolumeClaim.kind
     near = get_close_matches(name, unused, 1, 0.5 if is_claim else 0.85)
     if not near:
@@ -174,7 +193,8 @@ def _with_near_name(
     )
 
 
-def _report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
+def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
+    """Return the warning for an absent dependency, with an experiment that denies it."""
     kind, name, owner = needed.kind, needed.key.rpartition("/")[2], workload.template_of
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
     is_data = kind in ("ConfigMap", "Secret")
@@ -213,36 +233,42 @@ def _report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
     )
 
 
-def _is_pre_install_hook(obj: Any) -> bool:
-    """Return whether Helm creates the object before the rest of its chart. False for a live
-    object.
-    """
-    return "pre-install" in obj.metadata.annotations.get(HELM_HOOK, "") and not obj.metadata.uid
+_FILLED_LATER = re.compile("secret-generator|replicate-from|/reflects|inject-|avp.kubernetes.io")
+"""Matches the annotations that ask a controller or a plugin to add keys."""
 
 
-def _report_hook_dependency(workload: Workload, needed: Reference) -> ManifestFinding:
-    return evolve(
-        _report_missing(workload, needed),
-        name=HOOK_DEADLOCK,
-        story=(
-            f"{workload.title} is a pre-install hook and needs {needed.name}, which Helm creates "
-            "only after the hook completes",
-        ),
-        suggestion=f"make the {needed.kind} a pre-install hook too, with a lower hook-weight",
-        weight=Severity.WRONG,
-    )
-
-
-def _check_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[ManifestFinding]:
+def _check_keys(
+    manifests: Manifests, workload: Workload, needed: Reference, obj: Any
+) -> Iterator[ManifestFinding]:
     """Report missing keys. An object with no keys is only a warning: it may be filled in later."""
-    keys = [*obj.data, *(obj.rest.get("binaryData") or ()), *(obj.rest.get("stringData") or ())]
+    keys: list[str] = []
+    if obj is not None:
+        keys += (
+            *obj.data,
+            *(obj.rest.get("binaryData") or ()),
+            *(obj.rest.get("stringData") or ()),
+        )
+        marks = (*obj.metadata.annotations, *obj.metadata.labels)
+        if "kubernetes.io/service-account.name" in marks or any(map(_FILLED_LATER.search, marks)):
+            return
+    declarations, origin = generated_secrets(manifests).get(needed.name, ()), ""
+    for source, name, written in declarations:
+        if written is None:
+            return
+        keys, origin = [*keys, *sorted(written)], f", as {source.kind} {source.name} writes it,"
+        data = FrozenMap(dict.fromkeys(keys, BLANK_SECRET_VALUE))
+        obj = Secret(ObjectMeta(name, workload.namespace), data=data)
+    if creating_jobs(manifests, needed.name) or (
+        not obj.data and is_created_at_runtime(manifests, needed.name)
+    ):
+        return
     for key in needed.entries:
         if key not in keys:
             yield ManifestFinding(
                 MISSING_KEY,
                 (
-                    f"the pods of {workload.title} cannot start: {obj.kind} {obj.metadata.name} "
-                    f"has no key {key!r}{did_you_mean(key, keys)}",
+                    f"the pods of {workload.title} cannot start: {obj.kind} {obj.metadata.name}"
+                    f"{origin} has no key {key!r}{did_you_mean(key, keys)}",
                 ),
                 "add the key, or refer to an existing key",
                 Severity.WRONG if keys else Severity.WARNING,
@@ -256,5 +282,5 @@ def _check_keys(workload: Workload, needed: Reference, obj: Any) -> Iterator[Man
             )
 
 
-FINDING_TYPES = (MISSING_DEPENDENCY, MISSING_KEY, HOOK_DEADLOCK)
+FINDING_TYPES = (MISSING_DEPENDENCY, MISSING_KEY)
 STATIC_CHECKS = (check_dependencies,)

@@ -1,6 +1,6 @@
-"""Settings that no simulation can test: a variable set twice, and a heap above the memory limit.
+"""Settings that no simulation can test: a variable set twice, a heap or emptyDir above its limit.
 
-No image runs in the model, so both are warnings that say so. Values of variables are never printed.
+No image runs in the model, so all are warnings that say so. Values of variables are never printed.
 """
 
 from __future__ import annotations
@@ -12,15 +12,23 @@ from typing import Any, NamedTuple
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.inventory.admission import Admission
-from wavetank.inventory.container_settings import command_line_of, containers_of, environment_of
+from wavetank.inventory.container_settings import (
+    command_line_of,
+    concurrent_containers_of,
+    containers_of,
+    environment_of,
+    pod_spec_path,
+)
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_amount, parse_quantity
 
 DUPLICATE = FindingType("env-duplicate", "Environment variable is set twice")
 HEAP = FindingType("heap-exceeds-memory-limit", "Heap may outgrow the memory limit")
+SCRATCH = FindingType("emptydir-exceeds-storage-limit", "emptyDir may outgrow the storage limit")
 
 NOT_SIMULATED = "(read from the manifest, not simulated)"
 
@@ -141,5 +149,32 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
                     )
 
 
-FINDING_TYPES = (DUPLICATE, HEAP)
-STATIC_CHECKS = (check_duplicate_variables, check_heaps)
+def check_scratch_volumes(manifests: Manifests) -> Iterator[ManifestFinding]:
+    """Warn of an emptyDir on disk that is larger than the limit of its pod, which includes it."""
+    name = "ephemeral-storage"
+    for workload in all_pod_sources(manifests):
+        together = sum(each.limits.get(name, 0) for _, each in concurrent_containers_of(workload))
+        limit = max(
+            (together, *(each.limits.get(name, 0) for each in workload.spec.init_containers))
+        )
+        for number, volume in items_of(workload.spec.rest, "volumes") if limit else ():
+            source = within(volume, "emptyDir")
+            size = str(source.get("sizeLimit") or 0)
+            if not source.get("medium") and parse_quantity(size, 1) > limit:
+                yield ManifestFinding(
+                    SCRATCH,
+                    (
+                        f"emptyDir {volume['name']} of {workload.title} may grow to {size}, but "
+                        f"the pod is evicted at its {name} limit of {format_amount(name, limit)} "
+                        f"{NOT_SIMULATED}",
+                    ),
+                    f"raise the {name} limit above {size}, or lower sizeLimit",
+                    Severity.WARNING,
+                    about=workload.kind_and_key,
+                    subject=f"volume {volume['name']}",
+                    field_path=f"{pod_spec_path(workload)}.volumes[{number}].emptyDir.sizeLimit",
+                )
+
+
+FINDING_TYPES = (DUPLICATE, HEAP, SCRATCH)
+STATIC_CHECKS = (check_duplicate_variables, check_heaps, check_scratch_volumes)

@@ -2,7 +2,7 @@
 
 Helm and Argo CD create objects in phases, and wait for each phase to be ready. A pod that needs an
 object of a later phase never starts. Neither do pods whose init containers wait for each other.
-The installers are not simulated, so these findings have no trace.
+Phases order one release only: the others are already running.
 """
 
 from __future__ import annotations
@@ -12,13 +12,17 @@ from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any, NamedTuple
 
-from wavetank.checks.call_graph import called_service, merge_alike
+from attrs import evolve
+
+from wavetank.checks.call_graph import called_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.rules.dependencies import dependencies_of, report_missing
 from wavetank.inventory.addresses import split_commands
-from wavetank.inventory.calls import all_calls, pod_spec_path, script_of, template_pod, waits
+from wavetank.inventory.calls import all_calls, pod_spec_path, script_of, waits
+from wavetank.inventory.generated_secrets import generated_secrets
 from wavetank.inventory.installation import HELM_HOOK
-from wavetank.inventory.placeholders import config_references
+from wavetank.inventory.runtime_objects import creating_jobs
 from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -26,9 +30,18 @@ from wavetank.inventory.workloads import (
     selected_workloads,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import annotations_of, releases_of
+from wavetank.manifests.resource import Resource
+from wavetank.model.kubelet.references import Reference
 
 LATER_PHASE = FindingType(
     "install-waits-for-hook", "Installation waits for a later phase", is_blocking=True
+)
+HOOK_DEADLOCK = FindingType(
+    "helm-hook-deadlock",
+    "Helm hook needs an object that is installed later",
+    "an installation waits for its own hook",
+    is_blocking=True,
 )
 CYCLE = FindingType(
     "init-containers-deadlock", "Init containers wait for each other", is_blocking=True
@@ -38,6 +51,7 @@ MISSING = FindingType(
 )
 
 ARGO_HOOK, ARGO_WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
+HELM_WEIGHT = "helm.sh/hook-weight"
 BEFORE, MAIN, AFTER = range(3)
 
 AWAITED_KINDS = {
@@ -61,6 +75,7 @@ class Need(NamedTuple):
     """An object that a workload needs, by kind and key, with a description and a field path.
 
     ``is_certain``: the pod cannot start without it. Otherwise the pod only has its address.
+    ``reference``: how the pod spec refers to it, if it does.
     """
 
     workload: Workload
@@ -68,22 +83,28 @@ class Need(NamedTuple):
     how: str
     field_path: str
     is_certain: bool = True
+    reference: Reference | None = None
 
 
 def check_install_order(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for pods that wait for a later phase, a misspelt object or each other."""
     objects = {kind_and_key_of(each): each for each in manifests.objects}
     awaited = list(_awaited_objects(manifests))
-    yield from merge_alike(
-        (need.workload.title, finding)
-        for need in (*awaited, *_other_needs(manifests))
-        if need.name in objects
-        for finding in _check_phases(need, objects[need.name])
-    )
+    late: dict[str, list[ManifestFinding]] = {}
+    for need in (*_references(manifests), *awaited, *_called_objects(manifests)):
+        sources = [objects[need.name]] if need.name in objects else _sources(manifests, need.name)
+        if sources and all(_is_later(manifests, each, need.workload) for each in sources):
+            late.setdefault(need.workload.title, []).append(_report_late(need, sources[0]))
+    for findings in late.values():
+        first = min(findings, key=lambda each: each.weight.rank)
+        more = sorted({each.subject for each in findings} - {first.subject})
+        remark = (f"it also needs {', '.join(more)}",) if more else ()
+        yield evolve(first, story=(*first.story, *remark))
     for need in awaited:
         prefix, _, name = need.name.partition("/")
         names = [each.partition("/")[2] for each in objects if each.startswith(f"{prefix}/")]
-        if need.name not in objects and (near := get_close_matches(name, names, 1, 0.75)):
+        is_absent = need.name not in objects and not _sources(manifests, need.name)
+        if is_absent and (near := get_close_matches(name, names, 1, 0.75)):
             story = f"{need.how} {need.name}, which is not in the manifests"
             yield _report(MISSING, need, story, f"did you mean {near[0]}?", Severity.WARNING)
     yield from _check_cycles(manifests, awaited)
@@ -131,8 +152,8 @@ _KIND_AND_NAME = (
 )
 
 
-def _other_needs(manifests: Manifests) -> Iterator[Need]:
-    """Yield the Services that pods call, their workloads, and required ConfigMaps and Secrets."""
+def _called_objects(manifests: Manifests) -> Iterator[Need]:
+    """Yield the Services that pods call, and their workloads."""
     for call in all_calls(manifests):
         service = called_service(manifests, call)
         is_made = call.blocks or (call.caller.kind == "Job" and call.address.port)
@@ -142,19 +163,30 @@ def _other_needs(manifests: Manifests) -> Iterator[Need]:
         serving = () if call.address.is_lookup else selected_workloads(manifests, service)
         for each in (service, *(w.template_of for w in serving if len(serving) == 1)):
             yield Need(call.caller, kind_and_key_of(each), how, call.field_path, call.blocks)
+
+
+def _references(manifests: Manifests) -> Iterator[Need]:
     for workload in all_pod_sources(manifests):
-        for reference in config_references(template_pod(workload)):
-            if not reference.optional and workload.kind != "CronJob":
-                how, path = f"{workload.title} cannot start without", pod_spec_path(workload)
-                yield Need(workload, reference.name, how, path)
+        how, path = f"{workload.title} cannot start without", pod_spec_path(workload)
+        for each in dict.fromkeys(dependencies_of(workload)):
+            yield Need(workload, each.name, how, path, reference=each)
+
+
+def _sources(manifests: Manifests, name: str) -> list[Any]:
+    """Return the resources and Jobs that create a Secret or ConfigMap which the input lacks."""
+    if not name.startswith(("Secret ", "ConfigMap ")):
+        return []
+    declared = [each.source for each in generated_secrets(manifests).get(name, ())]
+    return declared or [each.template_of for each in creating_jobs(manifests, name)]
 
 
 def _phase(obj: Any) -> tuple[int, int] | None:
     """Return the phase and the wave of an object in a first installation, or None for none."""
-    annotations = obj.metadata.annotations
-    hooks = f"{annotations.get(HELM_HOOK, '')} {annotations.get(ARGO_HOOK, '')}"
-    wave = annotations.get(ARGO_WAVE, "0")
-    number = int(wave) if re.fullmatch(r"-?[0-9]{1,9}", wave) else 0
+    annotations = annotations_of(obj)
+    hooks = annotations.get(ARGO_HOOK) or annotations.get(HELM_HOOK, "")
+    weight = annotations.get(HELM_WEIGHT, "0") if _is_helm_hook(obj) else "0"
+    wave = annotations.get(ARGO_WAVE, weight)
+    number = int(wave) if re.fullmatch(r"[-+]?[0-9]{1,9}", wave) else 0
     if re.search("pre-install|PreSync", hooks):
         return BEFORE, number
     if re.search("post-install|PostSync", hooks):
@@ -162,28 +194,51 @@ def _phase(obj: Any) -> tuple[int, int] | None:
     return (MAIN, number) if hooks.strip() in ("", "Sync") else None
 
 
-def _check_phases(need: Need, obj: Any) -> Iterator[ManifestFinding]:
-    waiter = need.workload.template_of
-    own, other = _phase(waiter), _phase(obj)
-    if own is None or other is None or other <= own or waiter.metadata.uid:
-        return
-    is_certain = need.is_certain
-    if own[0] == other[0]:
+def _is_helm_hook(obj: Any) -> bool:
+    return HELM_HOOK in annotations_of(obj) and ARGO_HOOK not in annotations_of(obj)
+
+
+def _is_later(manifests: Manifests, source: Any, workload: Workload) -> bool:
+    """Return whether an installer waits for the workload's pods before it applies the source."""
+    waiter = workload.template_of
+    has_pods = workload.kind != "CronJob" and (workload.replicas or workload.kind == "DaemonSet")
+    is_awaited = workload.kind in ("Job", "Pod") if _is_helm_hook(waiter) else has_pods
+    own, other = _phase(waiter), _phase(source)
+    if own is None or other is None or other <= own or waiter.metadata.uid or not is_awaited:
+        return False
+    return not releases_of(manifests).are_separate(waiter, source)
+
+
+def _report_late(need: Need, source: Any) -> ManifestFinding:
+    waiter, is_certain = need.workload.template_of, need.is_certain
+    own, other = _phase(waiter), _phase(source)
+    assert own is not None and other is not None
+    name = source.title if isinstance(source, Resource) else kind_and_key_of(source)
+    if own[0] == other[0] and _is_helm_hook(source) and ARGO_WAVE not in annotations_of(source):
+        why = f"has hook-weight {other[1]}, and is created only after this hook has finished"
+        fix = f"give {name} a hook-weight below {own[1]}"
+    elif own[0] == other[0]:
         why = f"Argo CD creates only in sync wave {other[1]}, after wave {own[1]} is healthy"
-        fix = f"give {need.name} a sync wave of {own[1]} or less"
+        fix = f"give {name} a sync wave of {own[1]} or less"
     elif own[0] == BEFORE:
-        why = "is created only after this pre-install hook has finished"
-        fix = f"make {need.name} an earlier hook, or run {need.workload.title} later"
+        hook = "pre-install" if _is_helm_hook(waiter) else "PreSync"
+        why = f"is created only after this {hook} hook has finished"
+        fix = f"make {name} an earlier hook, or run {need.workload.title} later"
     else:
-        is_helm = ARGO_HOOK not in obj.metadata.annotations
+        is_helm = _is_helm_hook(source)
         tool = "helm --wait, Flux and Argo CD run" if is_helm else "Argo CD runs"
         hook = "post-install" if is_helm else "PostSync"
         why = f"{tool} as a {hook} hook, after the pods are ready"
-        fix = f"make {need.name} an ordinary object or a pre-install hook"
+        fix = f"make {name} an ordinary object or a pre-install hook"
         is_certain = is_certain and not is_helm
     end = "waits for itself and never ends" if need.is_certain else "fails if the call is made"
-    story = f"{need.how} {need.name}, which {why}: the installation {end}"
-    yield _report(LATER_PHASE, need, story, fix, Severity.WRONG if is_certain else Severity.WARNING)
+    needed = name if name == need.name else f"{need.name} from {name}"
+    story = f"{need.how} {needed}, which {why}: a first installation {end}"
+    kind = HOOK_DEADLOCK if need.reference and _is_helm_hook(waiter) else LATER_PHASE
+    finding = _report(kind, need, story, fix, Severity.WRONG if is_certain else Severity.WARNING)
+    if need.reference is None:
+        return finding
+    return evolve(finding, experiment=report_missing(need.workload, need.reference).experiment)
 
 
 def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[ManifestFinding]:
@@ -219,5 +274,5 @@ def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[Manifes
                 break
 
 
-FINDING_TYPES = (LATER_PHASE, CYCLE, MISSING)
+FINDING_TYPES = (LATER_PHASE, HOOK_DEADLOCK, CYCLE, MISSING)
 STATIC_CHECKS = (check_install_order,)

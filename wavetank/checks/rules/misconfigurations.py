@@ -39,6 +39,7 @@ from wavetank.inventory.workloads import (
     workloads_of,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.unmodelled_kinds import is_delivery_kind
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.namespace import Namespace
@@ -101,6 +102,8 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
         foreign = [each for each in obj.metadata.finalizers if not BUILT_IN_FINALIZER.search(each)]
         if not foreign or is_deleting(obj) or controller_of(obj) is not None:
             continue
+        if is_delivery_kind(obj.kind):
+            continue  # its finalizer is how Argo CD and Flux are told to prune
         beside = [
             w
             for w in workloads_of(manifests)

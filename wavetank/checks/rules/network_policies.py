@@ -27,7 +27,8 @@ from wavetank.invariants.operations.object_intent import service_request_reaches
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.calls import Call, all_calls, template_pod
+from wavetank.inventory.addresses import Address
+from wavetank.inventory.calls import Call, all_calls, calls_in_secrets, template_pod
 from wavetank.inventory.workloads import Workload, all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of, within
@@ -74,6 +75,7 @@ def check_network_policies(manifests: Manifests) -> Iterator[ManifestFinding]:
             if finding.weight is Severity.WRONG:
                 reported.add(key_of(service))
     found += merge_alike(_check_calls(manifests, reported))
+    found += merge_alike(_check_calls_to_unseen_pods(manifests))
     kinds = {*manifests.skipped, *(obj.kind for obj in manifests.objects)}
     others = sorted(kind for kind in kinds if kind.endswith(OTHER_POLICY_GROUPS))
     for each in found:
@@ -193,7 +195,7 @@ def _advise(
 def _check_calls(
     manifests: Manifests, unreachable: set[str]
 ) -> Iterator[tuple[object, ManifestFinding]]:
-    for call in all_calls(manifests):
+    for call in _policed_calls(manifests):
         service = called_service(manifests, call)
         if service is None or call.address.is_lookup or key_of(service) in unreachable:
             continue
@@ -220,6 +222,57 @@ def _check_calls(
             finding, subject=f"{call.caller.kind_and_key} to Service {key_of(service)}"
         )
         yield (call.caller.title, key_of(service)), _blame(finding, denial)
+
+
+def _policed_calls(manifests: Manifests) -> Iterator[Call]:
+    """Yield all calls. One from a Secret is reduced to a Service and port that the input shows."""
+    yield from all_calls(manifests)
+    for call in calls_in_secrets(manifests):
+        if (service := called_service(manifests, call)) and called_port(service, call):
+            host = f"{service.metadata.name}.{service.metadata.namespace}"
+            yield call._replace(address=Address(host, call.address.port))
+
+
+def _check_calls_to_unseen_pods(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
+    """Check the calls to Services whose pods an operator creates, by the selector's labels."""
+    for call in _policed_calls(manifests):
+        service = called_service(manifests, call)
+        if service is None or not service.spec.selector or selected_workloads(manifests, service):
+            continue
+        port, space = called_port(service, call), service.metadata.namespace
+        if port is None or manifests.unread_source("NetworkPolicy", space):
+            continue
+        if denial := _deny_unseen(manifests, _peer(manifests, call.caller), service, port):
+            why = (
+                f"no ingress rule of NetworkPolicy {', '.join(denial.policies)} admits it to any "
+                f"pod that Service {key_of(service)} can select"
+            )
+            fix = f"add an ingress rule that allows port {denial.port} from {call.caller.title}"
+            finding = report_call(manifests, call, BLOCKS_CALL, why, fix, False, None)
+            subject = f"{call.caller.kind_and_key} to Service {key_of(service)}"
+            yield subject, _blame(evolve(finding, subject=subject), denial)
+
+
+def _deny_unseen(
+    manifests: Manifests, source: Peer, service: Service, port: ServicePort
+) -> Denial | None:
+    """Return a denial if a policy isolates the pods, and none that may select them admits it."""
+    labels, number = service.spec.selector, port.target_port or port.port
+    target, names = Peer(service.metadata.namespace, labels), []
+    for each in manifests.of_kind("NetworkPolicy"):
+        selector = policy.selector_of(within(each.spec.rest, "podSelector"))
+        is_excluded = any(labels.get(k, v) != v for k, v in selector.match_labels.items())
+        if is_excluded or each.metadata.namespace != target.namespace:
+            continue
+        for rule in policy.rules_of(each, INGRESS):
+            is_open = isinstance(number, str) or policy.allows_port(
+                rule, target, number, port.protocol
+            )
+            if is_open and policy.allows_peer(each, rule, INGRESS, source):
+                return None
+        if all(term.key in labels for term in selector.match_expressions):
+            names += [key_of(found) for found in policy.isolating((each,), target, INGRESS)]
+    return Denial(INGRESS, tuple(names), f"{number}/{port.protocol}") if names else None
 
 
 def _is_for_others(manifests: Manifests, call: Call, service: Service, port: ServicePort) -> bool:

@@ -149,7 +149,8 @@ def _probe_and_port(container: Container, name: str) -> tuple[Probe, Any]:
     handler = (
         probe.rest.get("httpGet") or probe.rest.get("tcpSocket") or probe.rest.get("grpc") or {}
     )
-    return probe, None if handler.get("host") else handler.get("port")
+    port = handler.get("port")  # a name is resolved in the container, whatever the host
+    return probe, None if handler.get("host") and isinstance(port, int) else port
 
 
 def _is_open(manifests: Manifests, workload: Workload, container: Container, port: Any) -> bool:

@@ -26,6 +26,7 @@ from wavetank.inventory.permissions import (
 )
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.api.access import Binding
 from wavetank.model.api.carried import items_of, text_of, within
@@ -101,7 +102,7 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
     """
     defined = {(a.metadata.namespace, a.metadata.name) for a in manifests.of_kind("ServiceAccount")}
     used = {(each.namespace, account_name_of(each)) for each in all_pod_sources(manifests)}
-    known = sorted(defined | used)
+    known, are_separate = sorted(defined | used), releases_of(manifests).are_separate
     granted = {(space, name) for b in _bindings(manifests) for _, space, name in _accounts_in(b)}
     for binding in _bindings(manifests):
         if binding.metadata.uid and not defined:
@@ -111,7 +112,14 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
             is_in_use = namespace != "default" or any(space == namespace for space, _ in known)
             if (namespace, name) in known or (name == "default" and is_in_use):
                 continue
-            others = [each for each in known if each not in bound]
+            others = [
+                each
+                for each in known
+                if each not in bound
+                and not (
+                    each in granted and are_separate(binding, f"ServiceAccount {'/'.join(each)}")
+                )
+            ]
             elsewhere = [space for space, other in others if other == name]
             beside = [other for space, other in others if space == namespace]
             severity = Severity.WARNING
@@ -246,9 +254,12 @@ def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
     if any(policy.role_of(b) is None for s in spaces for b, _ in policy.bindings_of(user, s)):
         return False
     accounts = {*map(key_of, manifests.of_kind("ServiceAccount"))}
+    key = f"{workload.namespace}/{name}"
+    if key not in accounts and manifests.unread_source("ServiceAccount", workload.namespace, name):
+        return False
     accounts |= {f"{s}/{n}" for each in _bindings(manifests) for _, s, n in _accounts_in(each)}
     # An input without any account or binding leaves RBAC to other manifests.
-    return bool(accounts) if name == "default" else f"{workload.namespace}/{name}" in accounts
+    return bool(accounts) if name == "default" else key in accounts
 
 
 def _has_token(manifests: Manifests, workload: Workload) -> bool:

@@ -140,6 +140,7 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
                 ),
                 ADVICE,
                 Severity.WRONG if gate == READY else Severity.WARNING,
+                missing="" if gate == READY else "Pod /",  # a controller in any namespace
                 about=kind_and_key_of(owner),
                 subject=gate,
                 experiment=_experiment(workload, gate),

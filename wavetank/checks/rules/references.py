@@ -29,6 +29,7 @@ from wavetank.inventory.workloads import (
     selected_workloads,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
 
@@ -88,6 +89,7 @@ def _check_scale_targets(manifests: Manifests) -> Iterator[ManifestFinding]:
                 else "set scaleTargetRef to an existing workload",
                 about=kind_and_key_of(scaler),
                 missing=f"{target.kind} {meta.namespace}/{target.name}",
+                meant=kind and f"{kind} {meta.namespace}/{target.name}",
                 experiment=Experiment(hpa_scales_up_under_load, (scaler,)),
             )
 
@@ -123,6 +125,8 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
             weight,
             about=kind_and_key_of(service),
             field_path="spec.selector",
+            missing=f"Pod {meta.namespace}/",
+            meant=find_meant_workload(manifests, service, service.spec.selector),
             experiment=Experiment(
                 service_request_reaches_listening_pod,
                 (service, *(each.template_of for each in near)),
@@ -159,6 +163,7 @@ def _judge_empty_service(
     is_meant = any(
         is_near(wanted, each.labels) or (each.namespace, each.name) == (meta.namespace, meta.name)
         for each in workloads
+        if not releases_of(manifests).are_separate(service, each.template_of)
     )
     if has_operator(manifests):
         if is_meant and near and not services_of(manifests, near[0]):
@@ -195,6 +200,19 @@ def find_closest_workload(
         return same + int(each.name == obj.metadata.name)
 
     return sorted(filter(likeness, all_pod_sources(manifests)), key=likeness)[-1:]
+
+
+def find_meant_workload(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> str:
+    """Return a workload of the object's release with its name or nearly these labels, or ""."""
+    for each in all_pod_sources(manifests):
+        is_alike = each.name == obj.metadata.name or is_near(labels, each.labels)
+        if (
+            is_alike
+            and "Job" not in each.kind
+            and not releases_of(manifests).are_separate(obj, each.template_of)
+        ):
+            return each.kind_and_key
+    return ""
 
 
 def describe_labels(workload: Workload) -> str:

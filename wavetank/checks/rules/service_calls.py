@@ -30,8 +30,10 @@ from wavetank.invariants.statements import (
 )
 from wavetank.inventory.calls import Call, all_calls, pod_spec_path, template_pod
 from wavetank.inventory.container_settings import image_name_of, is_database
+from wavetank.inventory.similar_names import is_typo
 from wavetank.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.carried import within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service
@@ -186,7 +188,7 @@ def _intended_service(manifests: Manifests, call: Call) -> tuple[str, str] | Non
         return labels[-1], labels[-2]
     if len(labels) == 2 and re.search(r"-\d+$", labels[0]) and "-" in labels[1]:
         return call.caller.namespace, labels[1]
-    is_mistyped = len(labels) == 2 and any(_is_typo(labels[1], each) for each in spaces)
+    is_mistyped = len(labels) == 2 and any(is_typo(labels[1], each) for each in spaces)
     return (labels[1], labels[0]) if is_mistyped else None
 
 
@@ -215,6 +217,8 @@ def _explain_missing(
     if near is not None:
         service, is_certain = near
         meta = service.metadata
+        if _is_alternative(manifests, call, service):
+            return
         if key_of(service) == f"{space}/{name}":
             why = f"the name lacks a part of <service>.<namespace>{ZONE}"
         else:
@@ -236,6 +240,14 @@ def _explain_missing(
             yield evolve(finding, weight=Severity.NOTE)
 
 
+def _is_alternative(manifests: Manifests, call: Call, service: Service) -> bool:
+    """Return whether the same file also has a name that resolves to the Service."""
+    return call.in_file and any(
+        each.where == call.where and called_service(manifests, each) is service
+        for each in all_calls(manifests)
+    )
+
+
 def _find_meant(
     manifests: Manifests, call: Call, space: str, name: str
 ) -> tuple[Service, bool] | None:
@@ -252,7 +264,7 @@ def _find_meant(
         if meta.name == name:
             # Objects without a namespace are read into "default", but may be installed anywhere.
             if meta.namespace != "default" or space == "default":
-                is_known = space in {*spaces, "default"} or _is_typo(space, meta.namespace)
+                is_known = space in {*spaces, "default"} or is_typo(space, meta.namespace)
                 is_unsure = space == "default" == call.caller.namespace != meta.namespace
                 is_beside = call.blocks and meta.namespace == call.caller.namespace != "default"
                 is_known |= is_beside and _is_uncalled(manifests, service)
@@ -261,9 +273,12 @@ def _find_meant(
                 found.append((service, False))
         elif meta.namespace != space:
             continue
-        elif _is_typo(name, meta.name) or _stem(name) == _stem(meta.name):
+        elif is_typo(name, meta.name) or _stem(name) == _stem(meta.name):
             found.append((service, True))
-        elif manifests.may_make_more_pods:
+        elif manifests.may_make_more_pods or (
+            not call.blocks
+            and releases_of(manifests).are_separate(call.caller.template_of, service)
+        ):
             continue
         elif (is_certain := _is_misnamed(manifests, call, name, service, has_port)) is not None:
             found.append((service, is_certain))
@@ -360,22 +375,6 @@ def _has_inner_words(one: str, other: str) -> bool:
     return len(short) < len(long) and any(
         short == long[:at] + long[at - len(short) :] for at in range(1, len(short))
     )
-
-
-def _is_typo(one: str, other: str) -> bool:
-    """Return whether two names differ by a typo in one word, and not by a number or version."""
-    words = one.split("-"), other.split("-")
-    if len(words[0]) != len(words[1]) or re.sub(r"\d", "", one) == re.sub(r"\d", "", other):
-        return False
-    differing = [pair for pair in zip(*words, strict=True) if pair[0] != pair[1]]
-    if len(differing) != 1:
-        return False
-    a, b = differing[0]
-    edits = [each for each in SequenceMatcher(None, a, b).get_opcodes() if each[0] != "equal"]
-    size, length = sum(max(i2 - i1, j2 - j1) for _, i1, i2, j1, j2 in edits), max(len(a), len(b))
-    if size == 1:
-        return length >= (4 if len(a) != len(b) else 5)
-    return size == 2 and (length >= 8 or (length >= 3 and sorted(a) == sorted(b)))
 
 
 FINDING_TYPES = (MISSING, EXTERNAL, WRONG_PORT, NO_PODS, NO_DNS)

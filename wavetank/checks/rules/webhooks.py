@@ -155,10 +155,16 @@ def check_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
             Severity.WRONG if is_error else Severity.WARNING,
             about=kind_and_key_of(first.configuration),
             subject=f"Service {first.service_key}",
-            missing="" if first.service else f"Service {first.service_key}",
+            missing=_absent_backend(first),
             experiment=_experiment([first], loses_pods=False),
             field_path=f"webhooks[{first.position}].clientConfig.service",
         )
+
+
+def _absent_backend(hook: _Webhook) -> str:
+    if hook.service is None:
+        return f"Service {hook.service_key}"
+    return "" if hook.backends else f"Pod {hook.service.metadata.namespace}/"
 
 
 def _backend_fault(manifests: Manifests, hook: _Webhook) -> tuple[str, str, bool] | None:

@@ -281,4 +281,5 @@ def _check_grant(
         f"{resource.kind}, namespace: {resource.namespace}}}] and to: "
         f"[{{group: '', kind: {kind}}}]",
         "error" if is_certain else "warning",
+        "" if grants or inputs.get(kind, namespace, name) else f"ReferenceGrant {namespace}/",
     )

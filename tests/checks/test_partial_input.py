@@ -1,0 +1,176 @@
+"""Input that is not one complete release: what is unknown in it, and what is still a fault."""
+
+import pytest
+from attrs import evolve
+
+from tests.checks.small_inputs import (
+    as_text,
+    claim,
+    container,
+    job,
+    mounting,
+    obj,
+    service,
+    workload,
+)
+from wavetank.checks.runner import check, run_static_checks
+from wavetank.inventory.configuration import build_kube_config
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.read import read_manifests_text
+from wavetank.manifests.unread import Unread
+
+
+def static_findings(*objects, unread=None):
+    manifests = read_manifests_text([("input.yaml", as_text(objects))])
+    if unread:
+        release = Unread("HelmRelease x", "remote", SourceLocation("x", 1, 1), namespace=unread)
+        manifests = evolve(manifests, unread=(release,))
+    found = run_static_checks(manifests, build_kube_config(manifests)[0])
+    return [each for each in found if each.type.id != "drain-outage"]
+
+
+def verdicts(*objects, unread=None):
+    return [f"{e.weight.label} {e.type.id}" for e in static_findings(*objects, unread=unread)]
+
+
+def custom(kind, name, **spec):
+    kind, _, group = kind.partition(".")
+    return obj(kind, name, spec=spec) | {"apiVersion": f"{group}/v1"}
+
+
+def with_metadata(found, **fields):
+    return found | {"metadata": found["metadata"] | fields}
+
+
+def hook(found, event="pre-install", weight=0):
+    marks = {"helm.sh/hook": event, "helm.sh/hook-weight": str(weight)}
+    return with_metadata(found, annotations=marks)
+
+
+def reading(name="store", key="token"):
+    return container(env=[{"name": "A", "valueFrom": {"secretKeyRef": {"name": name, "key": key}}}])
+
+
+def external(**spec):
+    return custom("ExternalSecret.external-secrets.io", "store", **spec)
+
+
+TOKEN, ALL = [{"secretKey": "token"}], [{"extract": {"key": "x"}}]
+TEMPLATE = {"data": {"url": "x"}}
+SECRET = obj("Secret", "store", stringData={"token": "x"})
+CERTIFICATE = custom("Certificate.cert-manager.io", "site", secretName="store")
+SEALED = custom("SealedSecret.bitnami.com", "store", encryptedData={"a": "x"}, template=TEMPLATE)
+MAY_CREATE = (
+    obj(
+        "Role", "maker", rules=[{"apiGroups": [""], "resources": ["secrets"], "verbs": ["create"]}]
+    ),
+    obj("Role", "maker", subjects=[{"kind": "ServiceAccount", "name": "default"}])
+    | {"kind": "RoleBinding", "roleRef": {"kind": "Role", "name": "maker"}},
+)
+
+
+@pytest.mark.parametrize(
+    ("source", "key", "exists"),
+    [
+        (external(dataFrom=ALL), "token", True),
+        (external(dataFrom=ALL, target={"template": TEMPLATE}), "token", False),
+        (
+            external(data=TOKEN, target={"template": TEMPLATE | {"mergePolicy": "Merge"}}),
+            "token",
+            True,
+        ),
+        (external(data=TOKEN, target={"creationPolicy": "Merge"}), "other", True),
+        (SEALED, "url", True),
+        (SEALED, "token", False),
+        (CERTIFICATE, "tls.key", True),
+        (CERTIFICATE, "keystore.jks", False),
+    ],
+)
+def test_generated_secret_has_the_declared_keys(source, key, exists):
+    assert verdicts(workload(reading(key=key)), source) == ["error missing-key"] * (not exists)
+
+
+@pytest.mark.parametrize(
+    ("others", "unread", "supplier"),
+    [
+        ((), "default", "HelmRelease x"),
+        ((), "other", ""),
+        ((obj("Secret", "stores"),), "default", ""),
+        (
+            (custom("Cluster.postgresql.cnpg.io", "store"),),
+            None,
+            "the operator of Cluster default/store",
+        ),
+        ((custom("ServiceMonitor.monitoring.coreos.com", "store"),), None, ""),
+        ((with_metadata(external(data=TOKEN), namespace="other"),), None, ""),
+        ((external(data="of the wrong type"),), None, ""),
+        ((job(cron={}), *MAY_CREATE), None, "CronJob run"),
+        (
+            (
+                with_metadata(
+                    SECRET, namespace="other", annotations={"kubed.appscode.com/sync": ""}
+                ),
+            ),
+            None,
+            "a copy of Secret other/store",
+        ),
+    ],
+)
+def test_absent_secret_is_a_note_if_something_may_supply_it(others, unread, supplier):
+    (found,) = static_findings(workload(reading()), *others, unread=unread)
+    assert (found.missing, found.supplier) == ("Secret default/store", supplier)
+    assert found.weight.label == ("note" if supplier else "warning")
+
+
+def test_absent_secret_is_reported_once_for_all_its_users():
+    (found,) = static_findings(workload(reading()), workload(reading(), name="api"))
+    assert (found.about, found.others) == ("Deployment default/api", ("Deployment default/web",))
+
+
+@pytest.mark.parametrize(("app", "severity"), [("database", "note"), ("wbe", "error")])
+def test_unread_release_may_have_pods_but_excuses_no_typo(app, severity):
+    found = verdicts(workload(), service("front", {"app": app}), unread="default")
+    assert found == [f"{severity} service-selects-no-pods"]
+
+
+@pytest.mark.parametrize(
+    ("secret", "errors"), [(SECRET, 1), (hook(SECRET, weight=1), 1), (hook(SECRET), 0)]
+)
+def test_hook_deadlock_is_reported_once(secret, errors):
+    assert verdicts(hook(job(reading())), secret) == ["error helm-hook-deadlock"] * errors
+
+
+@pytest.mark.parametrize(("event", "warnings"), [("pre-install", 0), ("post-install", 1)])
+def test_secret_of_a_job_exists_from_its_phase_on(event, warnings):
+    maker = hook(job(container(args=["--secret-name=store"])), event)
+    found = verdicts(workload(reading()), maker, *MAY_CREATE)
+    assert found == ["warning install-waits-for-hook"] * warnings
+
+
+def test_blocked_call_from_a_secret_reveals_nothing_of_it():
+    secret = obj(
+        "Secret", "store", stringData={"file": "url: http://me:hunter2@db.default.svc:80/x"}
+    )
+    policy = custom("NetworkPolicy.networking.k8s.io", "closed", podSelector={})
+    caller = workload(pod={"volumes": [{"name": "v", "secret": {"secretName": "store"}}]})
+    database = custom("Database.example.com", "db"), service("db", {"app": "db"})
+    (found,) = static_findings(caller, secret, policy, *database)
+    assert found.type.id == "network-policy-blocks-call"
+    assert "hunter2" not in repr(found)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("provisioner", "errors"),
+    [("rancher.io/local-path", 0), ("a.example.com", 0), ("b.example.com", 1)],
+)
+def test_rollout_waits_only_for_an_attached_volume(provisioner, errors, tmp_path):
+    objects = (
+        custom("CSIDriver.storage.k8s.io", "a.example.com", attachRequired=False),
+        obj("StorageClass", "fast", provisioner=provisioner),
+        claim(storageClassName="fast"),
+        workload(pod=mounting()),
+    )
+    (path := tmp_path / "input.yaml").write_text(as_text(objects))
+    found = check([str(path)], budget="1", all_traces=False).causes
+    assert [each.type.id for each in found] == ["rollout-blocked-by-volume"] * errors
