@@ -94,7 +94,8 @@ def test_generated_secret_has_the_declared_keys(source, key, exists):
     ("others", "unread", "supplier"),
     [
         ((), "default", "HelmRelease x"),
-        ((), "other", ""),
+        ((), "other", "the cluster"),
+        ((obj("Secret", "unrelated"),), "other", ""),
         ((obj("Secret", "stores"),), "default", ""),
         (
             (custom("Cluster.postgresql.cnpg.io", "store"),),

@@ -156,7 +156,7 @@ HARMLESS = {
     "a ReplicationController": OLD.replace("selector: {matchLabels: {app: shop}}", "") + SERVICE,
     "a Secret that a Job makes": shop(container=KEY)
     + job().replace("main,", "main, args: [create, --secret-name=keys],"),
-    "a Secret that an operator makes": shop(container=KEY)
+    "a Secret that an operator makes": shop(container=KEY.replace("passwd", "tls.key"))
     + small("Certificate", "c", "spec: {secretName: keys}", "cert-manager.io/v1"),
     "a budget over daemons": shop("minReadySeconds: 0", kind="DaemonSet")
     + budget("minAvailable: 1"),
