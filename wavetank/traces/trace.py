@@ -15,11 +15,12 @@ from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
-TRACE_VERSION = 4
+TRACE_VERSION = 5
 """The format of new traces.
 
-Format 3 lacks ``fair_time``, ``objects_read``, rule arguments other than literals and API objects,
-and an operator's rejected requests, fresh start and aimed stale reads.
+Format 4 lacks an operator's rejected requests, fresh start, mocks, upgrade, failover and aimed
+stale reads. Format 3 also lacks ``fair_time``, ``objects_read``, and rule arguments other than
+literals and API objects.
 Format 2 also lacks some settings and actions, such as a request's user and webhook
 answers. Format 1 also differs in its digests, which include module paths.
 """
