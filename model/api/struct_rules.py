@@ -176,8 +176,11 @@ def _field_of_pod(field_ref: Rest, known: tuple[str, ...], path: str) -> Causes:
     name, bracket, key = text.partition("[")
     if not text:
         return
-    if bracket:
-        key = key.strip("]'\"")
+    if bracket and not (key.startswith("'") and key.endswith("']")):
+        what = f"expected the key in single quotes, as in {name}['KEY'], found {text}"
+        yield Cause(f"{path}.fieldPath", INVALID, what)
+    elif bracket:
+        key = key[1:-2]
         if name not in ("metadata.labels", "metadata.annotations"):
             yield Cause(path, INVALID, f"{name} does not support subscript")
         elif (why := not_a_qualified_name(key.lower())) is not None:

@@ -14,7 +14,7 @@ NAMES = [
     for path in FILES
     if path not in OF_KUBELET
 ]
-STRIDES = {"apiserver": 29, "cluster": 47, "workloads": 2}
+STRIDES = {"apiserver": 29, "cluster": 47, "validation": 23, "workloads": 2}
 """The quick test replays every n-th case of these suites' fresh recordings."""
 
 

@@ -20,7 +20,7 @@ HERE = Path(__file__).parent
 RECORDINGS = [
     ("raft", "scripts/quorum_majority.txt"),
     ("apiserver", "requests/kubernetes_1.20.jsonl"),
-    ("validation", "recorded/fresh/validation_39.jsonl.gz"),
+    ("validation", "recorded/fresh/validation_9127.jsonl.gz"),
     ("controllers", "controllers/job.jsonl"),
     ("scheduler", "scheduler/decisions.jsonl"),
     ("cluster", "recorded/infrastructure_1.34.jsonl.gz"),

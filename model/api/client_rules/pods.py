@@ -81,6 +81,8 @@ def _spec(spec: Rest, path: str) -> Causes:
                 yield Cause(at, INVALID, f"may not be set with {key}: true")
     for container, at in _containers(spec, path):
         yield from _references(container, spec, at)
+        if container.get("volumeDevices") and spec.get("hostUsers") is False:
+            yield Cause(f"{at}.volumeDevices", FORBIDDEN, "may not be set with hostUsers: false")
     for number, container in items_of(spec, "containers"):
         if container.get("restartPolicyRules") and not container.get("restartPolicy"):
             at = f"{path}.containers[{number}].restartPolicy"
@@ -154,9 +156,8 @@ def _overhead(amounts: Rest, path: str) -> Causes:
     for name, amount in amounts.items():
         if "/" in name and parse_quantity(str(amount), 1000) % 1000:
             yield Cause(f"{path}[{name}]", INVALID, f"{amount}: must be an integer")
-    if any(name.startswith("hugepages-") for name in amounts) and not {"cpu", "memory"} & {
-        *amounts
-    }:
+    has_pages = any(name.startswith("hugepages-") for name in amounts)
+    if has_pages and "cpu" not in amounts and "memory" not in amounts:
         yield Cause(path, FORBIDDEN, "HugePages require cpu or memory")
 
 

@@ -4,6 +4,37 @@
 # a difference that is not listed, and for a listed one that is gone.
 # The kubelet's differences are the `differs` entries of wavetank/conform/kubelet/stories.yaml.
 
+# -- Validation
+
+- kubernetes: Rejects a CEL expression that is missing or does not compile.
+  model: Does not compile an expression when it is stored.
+  recordings:
+    fresh/validation_9127:
+      ResourceClaim-1: [29]
+      MutatingWebhookConfiguration-1: [16]
+      ValidatingAdmissionPolicy-1: [11, 30, 35]
+      CustomResourceDefinition-1: [76]
+- kubernetes: Rejects `restartPolicyRules` in a sidecar, in 1.34.
+  model: Accepts them, as releases with `RestartAllContainers` do.
+  recordings:
+    fresh/validation_9127: {Pod-1: [76]}
+- kubernetes: Rejects a projected token in a pod without a service account, if admission does not supply one.
+  model: Accepts it.
+  recordings:
+    fresh/validation_9127: {Pod-2: [104]}
+- kubernetes: Rejects `adminAccess` unless the namespace has the label that allows it.
+  model: Does not read the namespace.
+  recordings:
+    fresh/validation_9127: {ResourceClaim-1: [21]}
+- kubernetes: Applies the rule for the name of an APIService or CustomResourceDefinition to `generateName` too.
+  model: Applies it to the name.
+  recordings:
+    fresh/validation_9127: {APIService-1: [4, 7], CustomResourceDefinition-1: [2, 4]}
+- kubernetes: Accepts a LimitRange without a name, a malformed `dataSource` of an unknown kind, and a number as a schema's `items`.
+  model: Rejects them.
+  recordings:
+    fresh/validation_9127: {LimitRange-1: [6], PersistentVolumeClaim-2: [11], CustomResourceDefinition-1: [50]}
+
 # -- API server
 
 - kubernetes: Writes an unchanged object again, probably because its stored encoding differs.

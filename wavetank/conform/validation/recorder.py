@@ -9,6 +9,7 @@ import json
 import re
 from collections.abc import Generator
 from contextlib import closing
+from http.client import HTTPConnection, RemoteDisconnected
 from random import Random
 from typing import Any
 
@@ -38,9 +39,17 @@ def record_mutations(
             target, answers = f"{collection_of(obj, NAMESPACE)}?{QUERY}", []
             for edits in mutations(obj, Random(f"{seed} {name}"), rounds):
                 connection.request("POST", target, json.dumps(mutated(obj, edits)), headers)
-                response = connection.getresponse()
-                answers.append([edits, response.status, _reason(json.load(response))])
+                answers.append([edits, *_decision(connection)])
             yield {"id": name, "release": server.release, "object": obj, "mutations": answers}
+
+
+def _decision(connection: HTTPConnection) -> tuple[int, str]:
+    """Return the status code and the first error. A handler that panics sends no response."""
+    try:
+        response = connection.getresponse()
+    except RemoteDisconnected:
+        return 500, "the server closed the connection"
+    return response.status, _reason(json.load(response))
 
 
 def _reason(body: Any) -> str:
