@@ -153,7 +153,8 @@ def test_blocked_call_from_a_secret_reveals_nothing_of_it():
         "Secret", "store", stringData={"file": "url: http://me:hunter2@db.default.svc:80/x"}
     )
     policy = custom("NetworkPolicy.networking.k8s.io", "closed", podSelector={})
-    caller = workload(pod={"volumes": [{"name": "v", "secret": {"secretName": "store"}}]})
+    mounts = container(volumeMounts=[{"name": "v", "mountPath": "/v"}])
+    caller = workload(mounts, pod={"volumes": [{"name": "v", "secret": {"secretName": "store"}}]})
     database = custom("Database.example.com", "db"), service("db", {"app": "db"})
     (found,) = static_findings(caller, secret, policy, *database)
     assert found.type.id == "network-policy-blocks-call"

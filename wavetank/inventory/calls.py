@@ -6,14 +6,17 @@ Addresses in Secrets are kept apart, so that their values cannot reach a message
 from __future__ import annotations
 
 import re
+from base64 import b64decode
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
 from wavetank.inventory.addresses import Address, in_command, in_setting, in_text, split_commands
 from wavetank.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests import Manifests
+from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.kubelet.references import in_volumes
@@ -106,9 +109,18 @@ def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
             yield Call(workload, spec.containers[0], address, where, path, in_file=True)
 
 
+def texts_of(secret: Secret) -> dict[str, str]:
+    """Return the decoded values of a Secret."""
+    found = {}
+    for key, value in secret.data.items():
+        with suppress(ValueError):
+            found[key] = b64decode(value).decode()
+    return found
+
+
 def calls_in_secrets(manifests: Manifests) -> Iterator[Call]:
-    """Yield the addresses in the ``stringData`` of mounted Secrets. They must not be printed."""
-    secrets = {f"Secret {key_of(e)}": e.rest.get("stringData") for e in manifests.of_kind("Secret")}
+    """Yield the addresses in mounted Secrets. They must not be printed."""
+    secrets = {f"Secret {key_of(e)}": texts_of(e) for e in manifests.of_kind("Secret")}
     for workload in all_pod_sources(manifests):
         container, path = workload.spec.containers[0], f"{pod_spec_path(workload)}.volumes"
         for each in dict.fromkeys(in_volumes(template_pod(workload))):

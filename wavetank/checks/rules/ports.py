@@ -25,6 +25,7 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
+from wavetank.inventory.calls import texts_of
 from wavetank.inventory.container_settings import command_line_of
 from wavetank.inventory.placeholders import config_references
 from wavetank.inventory.workloads import (
@@ -125,9 +126,7 @@ def _is_port_mentioned(manifests: Manifests, workload: Workload, port: int) -> b
         each.data for each in manifests.of_kind("ConfigMap") if kind_and_key_of(each) in given
     ]
     settings += [
-        each.rest.get("stringData")
-        for each in manifests.of_kind("Secret")
-        if kind_and_key_of(each) in given
+        texts_of(each) for each in manifests.of_kind("Secret") if kind_and_key_of(each) in given
     ]
     return re.search(rf"\b{port}\b", _REMOTE_PORT.sub("", repr(settings))) is not None
 
