@@ -34,6 +34,7 @@ class LeaveAlone(Action):
     - ``fresh``: likewise, those of a run in which users create their resources as they are now.
     - ``rejected``: a description of each request of the operator that never succeeded.
     - ``expired``: a description of each of its certificates that expired in a Secret.
+    - ``election_errors``: each write of a former leader, or a takeover that did not happen.
     """
 
     seconds: int
@@ -42,6 +43,7 @@ class LeaveAlone(Action):
     fresh: str = ""
     rejected: tuple[str, ...] = ()
     expired: tuple[str, ...] = ()
+    election_errors: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         return f"{self.seconds} seconds pass without faults or user operations"
@@ -57,6 +59,7 @@ class LeftAlone(Observation):
     fresh: str = ""
     rejected: tuple[str, ...] = ()
     expired: tuple[str, ...] = ()
+    election_errors: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         times = "once" if self.writes == 1 else f"{self.writes} times"

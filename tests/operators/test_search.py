@@ -160,10 +160,10 @@ def test_the_secrets_of_a_script_are_not_saved(tmp_path):
 
 
 def test_feature_gates_reach_the_cluster_of_the_hunt(monkeypatch):
-    def stop(paths, feature_gates=""):
+    def stop(paths, feature_gates, prepare):
         raise BadInput(f"loaded with {feature_gates}")
 
-    monkeypatch.setattr("wavetank.serve.cluster.load_cluster_config", stop)
+    monkeypatch.setattr("wavetank.operators.installation.load_cluster_config", stop)
     gates = "MaxUnavailableStatefulSet=true"
     operator = ["hunt", "--operator", str(EXAMPLES / "websites.py"), str(EXAMPLES)]
     with redirect_stderr(StringIO()) as error:

@@ -57,7 +57,6 @@ def import_runner() -> Any:
 def hunt_operator(options: argparse.Namespace) -> int:
     """Hunt for a bug in the operator, print the result and save any counterexample."""
     runner = import_runner()
-    from wavetank.operators.program import OperatorProgram
     from wavetank.operators.script import read_script
 
     without = excluded_faults(options)
@@ -66,11 +65,12 @@ def hunt_operator(options: argparse.Namespace) -> int:
     config = load_cluster(options)
     user = None if options.script is None else read_script(options.script, config)
     hunt = runner.OperatorHunt(
-        OperatorProgram(options.operator),
+        _python_runner(options.operator, options.old_operator),
         config,
         without,
         user=user,
         invariants=selected_invariants(options.invariant),
+        has_upgrade=options.old_operator is not None,
     )
     with status(f"{options.operator}: starting") as show:
         result = hunt.go(
@@ -85,10 +85,17 @@ def hunt_operator(options: argparse.Namespace) -> int:
         print(json.dumps(result_to_json(result, kept, options.show_fault_free), indent=2))
     else:
         print_fault_free_run(result, options)
-        _print_result(options.operator, result, kept)
+        _print_result(options.operator, result, kept, options.old_operator)
     if kept.complaint:
         warn(kept.complaint)
     return _exit_code(result)
+
+
+def _python_runner(operator: str, old: str | None) -> Any:
+    from wavetank.operators.program import OperatorProgram
+    from wavetank.operators.runner import PythonRunner
+
+    return PythonRunner(OperatorProgram(operator), 0, OperatorProgram(old) if old else None)
 
 
 def excluded_faults(options: argparse.Namespace) -> tuple[str, ...]:
@@ -124,7 +131,7 @@ def _exit_code(result: Any) -> int:
     return 3 if result.is_open else 0
 
 
-def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
+def _print_result(operator: str, result: Any, kept: SaveResult, old: str | None) -> None:
     from wavetank.operators.request_text import format_names
 
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
@@ -135,7 +142,8 @@ def _print_result(operator: str, result: Any, kept: SaveResult) -> None:
             command = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {command}")
-            print_line(f"  retest after a fix: {with_mocks(command)} --operator {operator}")
+            retest = with_old_operator(with_mocks(command), found.plan, old)
+            print_line(f"  retest after a fix: {retest} --operator {operator}")
     if result.fault_free is not None:
         print_line(f"entry point: {result.fault_free.entry_point}")
     if result.refused:
@@ -177,6 +185,24 @@ def with_mocks(command: str) -> str:
     return " --with ".join((command, *missing))
 
 
+def with_old_operator(command: str, plan: Any, old: str | None) -> str:
+    """Return a replay command with ``--from``, if the plan has an upgrade."""
+    from wavetank.operators.lifecycle import UPGRADE
+
+    return f"{command} --from {shlex.quote(old)}" if old and UPGRADE in plan.errands else command
+
+
+def plan_to_retest(trace: Trace, path: Path, old: str | None) -> Any:
+    """Return the plan of a trace. Raises ``BadInput`` if it needs an old operator."""
+    from wavetank.operators.lifecycle import UPGRADE
+    from wavetank.operators.plan import plan_of
+
+    plan = plan_of(trace, str(path))
+    if UPGRADE in plan.errands and not old:
+        raise BadInput(f"{path}: this run upgrades the operator; give the old one with --from")
+    return plan
+
+
 def print_fault_free_run(result: Any, options: argparse.Namespace) -> None:
     """With ``--show-fault-free``, print the whole timeline of the first fault-free run."""
     if options.show_fault_free and result.fault_free is not None:
@@ -190,6 +216,8 @@ def print_untested(result: Any) -> None:
     from wavetank.operators.request_text import format_names
 
     print_missing_rules(result.missing_rules)
+    for note in result.coverage.notes:
+        print_line(note)
     if result.found:
         return
     for line in result.coverage.lines() if result.fault_free else ():
@@ -309,13 +337,13 @@ def result_to_json(result: Any, kept: SaveResult, show_fault_free: bool = False)
     }
 
 
-def replay_operator(trace: Trace, path: Path, operator: str) -> int:
+def replay_operator(trace: Trace, path: Path, operator: str, old: str | None = None) -> int:
     """Run the operator through the events of a trace, and compare its requests with the trace."""
     runner = import_runner()
-    from wavetank.operators.plan import plan_of
-    from wavetank.operators.program import OperatorProgram
-
-    rerun = runner.replay_with_operator(OperatorProgram(operator), trace, plan_of(trace, str(path)))
+    plan = plan_to_retest(trace, path, old)
+    if any(each.what == "failover" for each in plan.oddities):
+        raise BadInput(f"{path}: a failover needs the operator as a command after --")
+    rerun = runner.replay_with_operator(_python_runner(operator, old), trace, plan)
     _print_output(rerun.outcome.output)
     print_timeline(rerun.outcome.tank.story)
     if rerun.differs:

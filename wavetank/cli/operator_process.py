@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import shlex
+import shutil
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,6 +15,7 @@ from attrs import evolve
 from wavetank.cli.operator import (
     excluded_faults,
     import_runner,
+    plan_to_retest,
     print_fault_free_run,
     print_timeline,
     print_untested,
@@ -22,6 +24,7 @@ from wavetank.cli.operator import (
     selected_invariants,
     why_unanswered,
     with_mocks,
+    with_old_operator,
 )
 from wavetank.cli.operator_manifests import add_manager_options, load_cluster, print_taken
 from wavetank.cli.options import (
@@ -57,6 +60,13 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
         help="If the operator runs on real time, judge a wrong final state after it has been idle "
         "for this long. Below 2m, one that a later retry could mend is undecided (default: 10s)",
     )
+    parser.add_argument(
+        "--from",
+        dest="old_operator",
+        metavar="OLD",
+        help="With --operator, also test the upgrade from this version: a quoted command, or a "
+        "Python file or module if the operator is one",
+    )
     if is_hunt:
         add_manager_options(parser)
         add(
@@ -84,6 +94,10 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
 
 def has_command(options: argparse.Namespace) -> bool:
     """Return whether the operator is a command. Raises ``BadInput`` if the options do not fit."""
+    if options.old_operator is not None and options.operator is None:
+        raise BadInput("--from needs --operator")
+    if options.old_operator is not None and not options.old_operator.strip():
+        raise BadInput("--from is empty; expected the old version of the operator")
     if options.after_dashes:
         return True
     for name in ("deployment", "strict_rbac") if options.operator is None else ():
@@ -128,6 +142,7 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
         max_runs=options.runs,
         jobs=jobs,
         idle=options.idle or DEFAULT_IDLE_S,
+        old_command=_old_command(options),
     )
     hunt.process.on_first_start = partial(print_taken, options)
     label = f"{hunt.runner.name}, seed {options.seed}"
@@ -157,6 +172,16 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
     return code
 
 
+def _old_command(options: argparse.Namespace) -> list[str]:
+    try:
+        words = shlex.split(options.old_operator or "")
+    except ValueError as error:
+        raise BadInput(f"--from: {str(error).lower()}; expected a command") from None
+    if words and shutil.which(words[0]) is None:
+        raise BadInput(f"--from: cannot execute {words[0]!r}; expected a command, such as bin/old")
+    return words
+
+
 def _isolate() -> bool:
     """Return whether each run gets its own network, and warn if not."""
     from wavetank.operators.process.isolation import prepare_isolation
@@ -180,6 +205,7 @@ def _print_details(
             replay = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {replay}")
+            replay = with_old_operator(replay, found.plan, shlex.join(hunt.process.old_command))
             retest = f"{with_mocks(replay)} --operator -- {shlex.join(command)}"
             print_line(f"  retest after a fix: {retest}")
     print_untested(result)
@@ -214,18 +240,18 @@ def _print_clock(hunt: ProcessHunt) -> None:
 def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     """Run the command several times with the user operations and faults of a trace."""
     import_runner()
-    from wavetank.operators.plan import plan_of
     from wavetank.operators.process.hunt import DEFAULT_PATIENCE_S, ProcessHunt
     from wavetank.operators.script import ScriptedUser
 
     if options.operator:
         raise BadInput("--operator takes either a Python file or a command after --, not both")
-    plan = plan_of(trace, str(path))
+    plan = plan_to_retest(trace, path, options.old_operator)
     _isolate()
     hunt = ProcessHunt(
         options.after_dashes,
         trace.config,
         user=ScriptedUser(plan.errands, trace.config.objects),
+        old_command=_old_command(options),
         patience=options.patience or DEFAULT_PATIENCE_S,
     )
     with logged_status(f"{hunt.runner.name}: starting") as show:
@@ -240,6 +266,9 @@ def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int
         print_violation(name, outcome.tank.evidence(name))
         print_result(f"{path}: {name} is violated in {count} runs")
         return 1
+    if hunt.skipped_fault:
+        print_result(f"{path}: undecided: there was no failover, because {hunt.skipped_fault}")
+        return 3
     if hunt.undecided:
         why = why_unanswered([*hunt.refused]) or "the operator did not become idle in time"
         print_result(f"{path}: undecided: {why}")

@@ -115,7 +115,7 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     if has_command(options):
         return replay_process(trace, path, options)
     if options.operator:
-        return replay_operator(trace, path, options.operator)
+        return replay_operator(trace, path, options.operator, options.old_operator)
     outcome = replay(trace)
     if options.format == "json":
         print(

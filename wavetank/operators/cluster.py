@@ -45,6 +45,7 @@ from wavetank.serve.fault_schedule import (
     HISTORY,
     READS,
     WRITES,
+    EventCounts,
     FaultSchedule,
     InjectedFault,
     inapplicable_faults,
@@ -88,6 +89,8 @@ class OperatorCluster(RunRecords):
     - ``is_cut_short``: whether the run was stopped before its end, which then cannot be compared.
     - ``state_before_rest``: the objects at the time when the faults stopped.
     - ``fresh``: what a run from a fresh start requires of this one, as JSON, or "".
+    - ``is_old``: whether the version before an upgrade runs. Its role is unknown and not enforced.
+    - ``counts_at_upgrade``: the events that faults could have hit while that version ran.
     - ``selected``: the names of the invariants that count, or None for all.
     """
 
@@ -98,7 +101,8 @@ class OperatorCluster(RunRecords):
         self.session.alter = lambda call: self.admit(self._altered(call))
         self.fate, self.permissions = fate, Permissions(config)
         self.mocks = MockCalls(self)
-        self.fresh = ""
+        self.fresh, self.is_old = "", False
+        self.counts_at_upgrade: EventCounts = {}
         self.is_cut_short = False
         self.state_before_rest: Entries = []
         self.selected: Collection[str] | None = None
@@ -123,7 +127,7 @@ class OperatorCluster(RunRecords):
         path = request.target.partition("?")[0]
         is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
         request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
-        request = evolve(request, user=self.permissions.user)
+        request = evolve(request, user=None if self.is_old else self.permissions.user)
         shape, fault = request_shape(request.method, request.target), None
         if is_resource_path and self._may_fail(request):
             sort = READS if request.method in ("GET", "HEAD") else WRITES
@@ -298,6 +302,7 @@ class OperatorCluster(RunRecords):
         )
         seconds = int(self.quiet_period)
         end = LeaveAlone(seconds, self.recent_writes, undisturbed, self.fresh, rejected)
+        end = evolve(end, election_errors=tuple(self.election_errors))
         run.step(evolve(end, expired=self._expired_certificates()))
         unmet = tuple(
             Finding(each.invariant, each.missing)

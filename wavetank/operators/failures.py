@@ -80,6 +80,11 @@ class Rejection:
         idioms = (("GET", 404), ("HEAD", 404), ("DELETE", 404), ("POST", 409))
         return (self.method, self.code) in idioms and not self.is_permanent
 
+    @property
+    def is_lost_race(self) -> bool:
+        """Whether it is a conflict that the operator had no need to retry."""
+        return self.code == 409 and self.attempts < RETRIES
+
 
 class Failures:
     """The failures of the operator in one run.
@@ -153,6 +158,12 @@ class Failures:
             if _ERROR.search(line) and not _HARMLESS.search(line):
                 self.note_error(line)
 
+    def switch_log(self, read_log: Callable[[int], bytes]) -> None:
+        """Follow the log of another process, and forget the failures of the previous one."""
+        self.note_change()
+        self.rejections.clear()
+        self.read_log, self._offset, self.last_error = read_log, 0, ""
+
     def note_change(self) -> None:
         """Count anew, because the cluster has changed and the next attempt may succeed."""
         self.follow_log()
@@ -186,6 +197,11 @@ class Failures:
                 if streak >= RACES - 1:
                     return True
         return False
+
+    @property
+    def is_insisting(self) -> bool:
+        """Whether the operator keeps repeating a request that cannot succeed."""
+        return any(r.is_permanent and r.attempts >= RETRIES for r in self.rejections.values())
 
     def is_stuck_on(self, rejection: Rejection) -> bool:
         """Return whether the operator takes a 404 or 409 for an error, and keeps retrying."""

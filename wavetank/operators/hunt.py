@@ -33,7 +33,8 @@ from wavetank.operators.search_order import SearchOrder
 from wavetank.operators.shrinking import shrink_candidates, symptoms_of
 from wavetank.operators.summary import Coverage
 from wavetank.operators.user_operations import GeneratedUser, User
-from wavetank.serve.fault_schedule import LEADER_LOSS, FaultSchedule, InjectedFault
+from wavetank.operators.volume_expansion import with_expansion
+from wavetank.serve.fault_schedule import FAILOVER, LEADER_LOSS, FaultSchedule, InjectedFault
 
 MAX_SHRINK_RUNS = 60
 """Maximum number of runs spent on shrinking."""
@@ -56,6 +57,7 @@ class OperatorHunt:
     - ``without``: the names of the fault types that are not injected (see ``FAULT_TYPES``).
     - ``user``: the source of user operations; by default they are generated from ``config``.
     - ``invariants``: the names of the invariants that count, or None for all.
+    - ``has_upgrade``: whether the runner has an old version, from which upgrades are tested.
     """
 
     oracle_type = Oracle
@@ -68,12 +70,15 @@ class OperatorHunt:
         *,
         user: User | None = None,
         invariants: Collection[str] | None = None,
+        has_upgrade: bool = False,
     ) -> None:
         self.program, self.runner, self.full = program, runner_of(program), config
         self.without = (*without, LEADER_LOSS.what)  # etcd is a single store here
+        if isinstance(self.runner, PythonRunner):
+            self.without += (FAILOVER.what,)
         self.user = user or GeneratedUser(config)
         self.invariants = None if invariants is None else present_names(invariants)
-        self.config = evolve(config, objects=self.user.initial_objects)
+        self.config = evolve(config, objects=with_expansion(self.user.initial_objects))
         if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
             self.config = evolve(self.config, nodes=config.nodes[:1])
         self.oracle = self.oracle_type(
@@ -83,10 +88,14 @@ class OperatorHunt:
         self.refused: dict[str, None] = {}
         self.unanswered: dict[str, None] = {}
         self.missing_rules: set[MissingRule] = set()
-        self._has_effects = False
+        self.skipped_fault = ""
+        self.notes: dict[str, None] = {}
+        self._has_effects = self._is_screened = False
         self.screening = Screening(self.user, self.oracle)
         self._first: OperatorRun | None = None
-        self._order = SearchOrder(self.user, self.oracle, self.without, self.screening)
+        self._order = SearchOrder(
+            self.user, self.oracle, self.without, self.screening, has_upgrade=has_upgrade
+        )
         self._single_faults = self._random_runs = 0
 
     def run(
@@ -98,6 +107,7 @@ class OperatorHunt:
         outcome.tank.selected = self.invariants
         self._has_effects |= outcome.tank.last_effect is not None
         self._first = self._first or outcome
+        self.skipped_fault = outcome.tank.skipped_fault or self.skipped_fault
         self.runs += 1
         self.steps += len(outcome.tank.session.run.actions)
         self.refused |= dict.fromkeys(outcome.tank.refused)
@@ -106,7 +116,7 @@ class OperatorHunt:
 
     def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
         """Run like :meth:`run`, then compare the final state with that of fault-free runs."""
-        is_first = not self.runs
+        is_first, self._is_screened = not self._is_screened, True
         outcome = self.oracle.fault_free(plan)
         if is_first and not outcome.tank.is_wrong:
             refuse_incomplete_input(self.runner.name, outcome)
@@ -117,6 +127,10 @@ class OperatorHunt:
             outcome = self.run(plan, given)
             is_decided = self.oracle.judge(plan, outcome)
         self.undecided += not is_decided
+        if plan.errands in self._order.operations:
+            self.notes |= dict.fromkeys(outcome.tank.notes)
+        if outcome.tank.leases and isinstance(self.runner, PythonRunner):
+            self.notes["not tested: failover, which needs the operator as a command"] = None
         if not self.oracle.can_judge(outcome):
             failed = f"connect ({outcome.tank.failures.last_error})"
             self.unanswered |= dict.fromkeys(outcome.tank.refused or [failed])
@@ -169,7 +183,7 @@ class OperatorHunt:
             tuple(self.refused),
             not self._has_effects and not interrupted,
             self._first.tank.never_found if self._first else (),
-            tuple(self.screening.doubts),
+            (*self.screening.doubts, *self._order.omissions()),
             self._coverage(),
             self._first,
             unanswered=tuple(self.unanswered),
@@ -185,6 +199,7 @@ class OperatorHunt:
             scenarios_tried=sum(1 for _ in tested),
             single_faults=sum(map(len, faults.values())),
             single_faults_tried=self._single_faults,
+            notes=tuple(self.notes),
             random_runs=self._random_runs,
             untested=tuple(f"a user {each.words}: {why}" for each, why in untested.items()),
         )

@@ -12,6 +12,9 @@ WAIT = "WAIT"
 
 RESTART = UserOperation("restarts the operator", "RESTART", "")
 
+UPGRADE = UserOperation("upgrades the operator", "UPGRADE", "")
+"""A run with this operation begins with the old version of the operator."""
+
 
 def waiting_for(seconds: float) -> UserOperation:
     """Return the operation that lets ``seconds`` pass."""

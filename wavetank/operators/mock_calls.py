@@ -165,7 +165,6 @@ class MockCalls:
             tank.writes.append(tank.clock())
             tank.last_effect = tank.clock()
             tank.failures.note_change()
-            tank.failures.note_change()
             self._told.clear()
         if is_write or fault or words not in self._told:  # polling is reported once
             self._told.add(words)

@@ -45,7 +45,11 @@ from wavetank.serve.fault_schedule import USER, InjectedFault
 VARIANT_INTERVALS_S = (64, 97, 71)
 """The seconds between user operations in each further fault-free run."""
 
-_NEED_NO_CONVERGENCE = (REJECTED_REQUEST, "operator_never_deletes_claim_in_use")
+_NEED_NO_CONVERGENCE = (
+    REJECTED_REQUEST,
+    "operator_never_deletes_claim_in_use",
+    "operator_has_one_active_leader",
+)
 
 RunPlan = Callable[[OperatorPlan, Any], OperatorRun]
 """Runs a plan in a cluster with the given configuration."""
@@ -103,6 +107,7 @@ class Oracle:
     def doubts(self, outcome: OperatorRun) -> list[str]:
         """Return the signs that the operator has not finished its work in a fault-free run."""
         failures, found = outcome.tank.failures, []
+        found += [f"exits: {each.splitlines()[0]}" for each in outcome.ended[-1:]]
         if not self.can_judge(outcome):
             attempt = format_names([*outcome.tank.refused])
             found.append(

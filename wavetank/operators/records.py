@@ -45,6 +45,8 @@ from wavetank.serve.session import Session
 MIN_HEARTBEAT_INTERVAL_S = 0.9
 """Status updates of one object that are this far apart come from a timer, not from a hot loop."""
 
+_ROUTINE_WRITES = ("creates Event ", "patches Event ", "updates Lease ", "patches Lease ")
+
 
 class RunRecords:
     """The records of one operator run in a cluster with the configuration ``config``.
@@ -66,6 +68,10 @@ class RunRecords:
     - ``errors``: the exceptions that it logged.
     - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
       attempt.
+    - ``start_up_objects``: the names of the objects that it wrote before there was any resource.
+    - ``leases``: the durations of the Leases that it acquired before it began to work, by key.
+    - ``election_errors``: how a failover went wrong. ``skipped_fault``: why it was not possible.
+    - ``notes``: what the report says about the run, whatever the verdict.
     """
 
     def __init__(
@@ -84,6 +90,11 @@ class RunRecords:
         self.last_effect: float | None = None
         self.errors: list[str] = []
         self.refused: dict[str, float] = {}
+        self.start_up_objects: set[str] = set()
+        self.leases: dict[str, int] = {}
+        self.election_errors: dict[str, None] = {}
+        self.skipped_fault = ""
+        self.notes: list[str] = []
         self._ended: float | None = None
         self._not_found: dict[str, float] = {}
         self._needs: dict[str, str] = {}
@@ -119,6 +130,10 @@ class RunRecords:
             if not isinstance(event, ApiEvent) or event.by != OPERATOR:
                 continue
             self.made = record_creation(self.made, event)
+            if not (self._operations or self._starts_with_resource):
+                self.start_up_objects.add(object_name(event.obj))
+            if event.kind == "Lease" and self.last_effect is None:
+                self._record_lease(event)
             if event.kind in IGNORED_KINDS:
                 continue
             is_heartbeat, is_effect, is_progress = False, True, True
@@ -152,6 +167,13 @@ class RunRecords:
                 self.writes.append(now)
         return description
 
+    def _record_lease(self, event: ApiEvent) -> None:
+        spec = event.obj.spec
+        if event.verb != "deleted" and spec.holder_identity and spec.lease_duration_seconds:
+            self.leases[event.key] = spec.lease_duration_seconds
+        else:
+            self.leases.pop(event.key, None)
+
     def _is_new_status(self, obj: Any) -> bool:
         """Return whether an object has never had this status, apart from times and numbers."""
         status = lasting_status(encode_object(obj).get("status"), self.session.now)
@@ -177,7 +199,7 @@ class RunRecords:
         code = answer.code if isinstance(answer, ServerResponse) else "watch"
         self.log.append(f"{self.clock():.3f} {request.method} {request.target} {body} -> {code}")
         description = describe_write(request, code, self._rows()) if isinstance(code, int) else None
-        if description is not None and (fault or not description.startswith("creates Event ")):
+        if description is not None and (fault or not description.startswith(_ROUTINE_WRITES)):
             self.tell(f"the operator {description}{f': {changes}' if changes else ''}")
         if fault is not None:
             self.tell(

@@ -20,6 +20,7 @@ from attrs import frozen
 from wavetank.operators.fork_server import ForkServer
 from wavetank.operators.interface import OperatorRun as OperatorRun
 from wavetank.operators.interface import OperatorRunner
+from wavetank.operators.lifecycle import UPGRADE
 from wavetank.operators.mock_calls import addressed
 from wavetank.operators.program import OperatorProgram
 from wavetank.operators.simulation import OperatorSimulation
@@ -48,10 +49,12 @@ class PythonRunner:
     """The :class:`OperatorRunner` for a Python operator, which runs on simulated time.
 
     ``patience`` is the number of extra seconds that a run continues after the faults stop.
+    ``old_program`` runs before an upgrade.
     """
 
     program: OperatorProgram
     patience: float = 0
+    old_program: OperatorProgram | None = None
 
     @property
     def name(self) -> str:
@@ -62,7 +65,7 @@ class PythonRunner:
         self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator to the end."""
-        return run_operator(self.program, config, errands, fate, self.patience)
+        return run_operator(self.program, config, errands, fate, self.patience, self.old_program)
 
 
 def runner_of(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
@@ -76,16 +79,21 @@ def run_operator(
     errands: Sequence[UserOperation],
     fate: FaultSchedule,
     patience: float = 0,
+    old_program: OperatorProgram | None = None,
 ) -> OperatorRun:
     """Run the operator to the end. Raises ``BadInput`` if ``program`` is not an operator."""
     server = _fork_server(program, Path.cwd(), os.getpid())
+    first = server
+    if old_program is not None and UPGRADE in errands:
+        first = _fork_server(old_program, Path.cwd(), os.getpid())
     try:
         tank = OperatorSimulation(config, errands, fate, patience)
-        tank.failures.read_log = server.output_from
-        supervisor = _Supervisor(server, tank)
-        supervisor.run()
+        tank.failures.read_log = first.output_from
+        supervisor = _Supervisor(first, tank)
+        supervisor.run(server)
     except BaseException:
         server.close()  # an operator process may still be using the channel
+        first.close()
         _fork_server.cache_clear()
         raise
     return OperatorRun(
@@ -111,10 +119,14 @@ class _Supervisor:
         self._connections: dict[int, ServerConnection] = {}
         self._deliveries: list[tuple[int, bytes | None]] = []
 
-    def run(self) -> None:
+    def run(self, upgraded: ForkServer) -> None:
         tank = self._tank
         tank.begin()
         for life in count(1):
+            if self._server is not upgraded and not tank.is_old:
+                tank.failures.switch_log(upgraded.output_from)
+                self._server.take_output()
+                self._server = upgraded
             self._deliveries.clear()
             tank.is_up = True
             self._server.fork(tank.agenda.now, f"{tank.fate.seed} {life}")

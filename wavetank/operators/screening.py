@@ -10,6 +10,7 @@ from itertools import islice
 from attrs import evolve
 
 from wavetank.operators.interface import OperatorRun
+from wavetank.operators.lifecycle import UPGRADE
 from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.request_text import format_names
@@ -79,7 +80,7 @@ class Screening:
                 self.doubts["the first run ends wrongly without faults, so none is injected"] = None
             return
         doubts = self.oracle.doubts(outcome)
-        doubts += self.oracle.complaints(outcome) if is_first else []
+        doubts += self.oracle.complaints(outcome) if is_first or plan.errands[-1] == UPGRADE else []
         if is_first or not self.doubts:
             after = "" if is_first else f" after a user {plan.errands[-1].words}"
             self.doubts |= dict.fromkeys(f"without faults{after}, {each}" for each in doubts)

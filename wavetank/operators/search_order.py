@@ -7,17 +7,21 @@ damage: deleting a resource erases a failed creation.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from itertools import count, islice
+from itertools import chain, count, islice
 
 from wavetank.operators.cluster import OperatorCluster
+from wavetank.operators.lifecycle import UPGRADE
 from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.screening import Screening
+from wavetank.operators.upgrades import upgrade_scenarios
 from wavetank.operators.user_operations import GeneratedUser, Operations, Scenario, User
 from wavetank.serve.fault_schedule import (
+    FAILOVER,
     HISTORY,
     MAX_OCCURRENCES,
     OPENING_FAULTS,
+    USER,
     WRITES,
     InjectedFault,
     enumerate_single_faults,
@@ -53,11 +57,33 @@ class SearchOrder:
     """
 
     def __init__(
-        self, user: User, oracle: Oracle, without: Collection[str], screening: Screening
+        self,
+        user: User,
+        oracle: Oracle,
+        without: Collection[str],
+        screening: Screening,
+        *,
+        has_upgrade: bool = False,
     ) -> None:
         self._user, self._oracle, self._without, self._screening = user, oracle, without, screening
-        self.scenarios = list(user.scenarios())
+        self._has_upgrade = has_upgrade
+        self.scenarios = self._all_scenarios()
         self.single_faults: dict[Operations, list[InjectedFault]] = {}
+
+    def _all_scenarios(self) -> list[Scenario]:
+        first, *others = self._user.scenarios()
+        upgrades = upgrade_scenarios(first, others) if self._has_upgrade else ()
+        return [first, *upgrades, *others]
+
+    @property
+    def operations(self) -> list[Operations]:
+        """The user operations of each scenario."""
+        return [each.operations for each in self.scenarios]
+
+    def omissions(self) -> Iterator[str]:
+        """Yield what was explicitly asked for, but has not run."""
+        if self._has_upgrade and not any(UPGRADE in each for each in self.single_faults):
+            yield "the hunt ended before the upgrade was tested; give it a larger budget"
 
     def attempts(self, seed: int) -> Iterator[Attempt]:
         """Yield the first scenario, then its opening faults among the others, then all the rest."""
@@ -70,10 +96,21 @@ class SearchOrder:
             for sort, where in tank.fate.counts
         )
         faults = self._with_faults(seed, first)
-        fault_free = (run for each in self.scenarios[1:] for run in self._fault_free(seed, each))
-        yield from interleave((islice(faults, creations * OPENING_FAULTS), fault_free, fault_free))
-        later = interleave(self._with_faults(seed, each) for each in self.scenarios[1:])
-        yield from interleave((later, faults, later, self._random(seed)))
+        main = [each for each in self.scenarios[1:] if not each.is_minor]
+        fault_free = (run for each in main for run in self._fault_free(seed, each))
+        yield from islice(fault_free, int(self._has_upgrade))
+        has_failover = any(
+            f.what == FAILOVER.what for f in self.single_faults.get(first.operations, ())
+        )
+        opening = islice(faults, max(creations, has_failover) * OPENING_FAULTS + has_failover)
+        yield from interleave((opening, fault_free, fault_free))
+        later = interleave(self._with_faults(seed, each) for each in main)
+        minor = [each for each in self.scenarios if each.is_minor]
+        rest = chain(
+            (run for each in minor for run in self._fault_free(seed, each)),
+            interleave(self._with_faults(seed, each) for each in minor),
+        )
+        yield from interleave((later, faults, rest, later, self._random(seed)))
 
     def note_fault_free(self, plan: OperatorPlan) -> None:
         """Learn a scenario's single faults from its run, and the children from the first."""
@@ -83,14 +120,21 @@ class SearchOrder:
         tank, tried = self._oracle.fault_free(plan).tank, None
         if not self.single_faults and isinstance(self._user, GeneratedUser):
             self._user.add_children(tank.children)
-            self.scenarios = list(self._user.scenarios())
-        if scenario.base:
+            self.scenarios = self._all_scenarios()
+        if UPGRADE in plan.errands:
+            tried = tank.counts_at_upgrade
+        elif scenario.base:
             tried = self._oracle.fault_free(OperatorPlan(plan.seed, scenario.base)).tank.fate.counts
         others = enumerate_single_faults(tank.fate.counts, tried)
         aimed = [*aimed_stale_reads(tank)] if scenario.base or len(plan.errands) > 1 else []
+        aimed = [] if UPGRADE in plan.errands else aimed
         urgent = [each for each in aimed if each.where in tank.undone_deletions]
         rest = (each for each in aimed if each not in urgent)
-        faults = () if tank.is_wrong else (*urgent, *interleave((others, others, others, rest)))
+        faults = [*urgent, *interleave((others, others, others, rest))]
+        if tank.leases and UPGRADE not in plan.errands:
+            failover = InjectedFault(USER, "", len(plan.errands), FAILOVER.what)
+            faults.insert(OPENING_FAULTS, failover)
+        faults = [] if tank.is_wrong else faults
         self.single_faults[plan.errands] = [f for f in faults if f.what not in self._without]
 
     def _fault_free(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:

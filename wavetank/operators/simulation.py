@@ -14,17 +14,22 @@ from typing import TYPE_CHECKING, Any
 from wavetank.compat.imports import warn_deprecated
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.cluster import BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.exec_streams import open_stream
+from wavetank.operators.lifecycle import UPGRADE
 from wavetank.operators.timer_queue import TimerQueue
 from wavetank.operators.transport import ServerConnection
+from wavetank.operators.upgrades import describe_restarts
 from wavetank.operators.user_operations import UserOperation
+from wavetank.operators.volume_expansion import expand_volume, grown_claims
 from wavetank.serve.fault_schedule import CONTROLLERS, WATCH, FaultSchedule
 from wavetank.serve.fault_schedule import USER as USERS
 from wavetank.serve.faults import crash_component
 from wavetank.serve.handler import IncomingRequest, WatchStream, encode_watch_events
+from wavetank.support.errors import BadInput
 
 if TYPE_CHECKING:
     import asyncio
@@ -88,6 +93,9 @@ class OperatorSimulation(OperatorCluster):
         self._has_turn = False
         self._looks = 0
         self.pod_names: set[str] = set()
+        self.is_old = UPGRADE in errands
+        self._before_upgrade: ControlPlane | None = None
+        self._grown_claims: set[str] = set()
         self._look_ahead()
 
     # -- Time -------------------------------------------------------------------------------------
@@ -133,6 +141,9 @@ class OperatorSimulation(OperatorCluster):
         if self._has_turn:
             return  # a delayed run of the controllers is pending and will do this work
         self._sync()
+        for key in sorted(self._grown_claims):
+            expand_volume(self.session, key)
+        self._grown_claims.clear()
         self.session.settle()
         self._spread()
         self._look_ahead()
@@ -173,6 +184,7 @@ class OperatorSimulation(OperatorCluster):
         self._sync()
         answer, fault = self.respond(request)
         if request.method != "GET":
+            self._grown_claims.update(grown_claims(self.session.seen))
             self._stir()
         if len(self.log) > MAX_EXCHANGES or len(self.writes) > MAX_WRITES:
             self.tell(f"the run is cut short after {len(self.log):,} requests and watch events")
@@ -255,12 +267,29 @@ class OperatorSimulation(OperatorCluster):
 
     def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
         """Send a user's request. After the last one, the operator may meet a stale API server."""
+        if operation == UPGRADE:
+            self._upgrade()
+            return False
         conflicts = super().perform(operation, is_retry=is_retry)
         later = self.errands[self.fate.counts[USERS, ""] :]
         if not conflicts and not any(each.path for each in later):
             for seconds in REWIND_AFTER_S:
                 self.agenda.after(seconds, self._rewind)
         return conflicts
+
+    def _upgrade(self) -> None:
+        """Stop the old version. The runner starts the new one in its place."""
+        if self.last_effect is None and not self.fate.struck and self._operations:
+            self.failures.follow_log()
+            error = self.failures.last_error
+            raise BadInput(
+                "--from: the old operator did nothing for any resource, so there is nothing to "
+                f"upgrade{f'; its last error: {error}' if error else ''}"
+            )
+        self.tell(f"a user {UPGRADE.words}")
+        self.is_old, self._before_upgrade = False, self.session.plane
+        self.counts_at_upgrade = self.fate.counts.copy()
+        self.kill(1)
 
     def _rewind(self) -> None:
         fault = self.use_frozen_server()
@@ -320,6 +349,12 @@ class OperatorSimulation(OperatorCluster):
     def _finish(self) -> None:
         self._sync()
         self.finish()
+        if (
+            self._before_upgrade is not None
+            and self.errands[-1] == UPGRADE
+            and not self.fate.struck
+        ):
+            self.notes += describe_restarts(self._before_upgrade, self.session.plane)
         self.is_over = True
         self.stop()
 

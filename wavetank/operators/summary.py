@@ -26,6 +26,7 @@ class Coverage:
     - ``single_faults``: the number in the scenarios that ran; ``single_faults_tried`` of them ran.
     - ``random_runs``: the number of runs with random faults.
     - ``untested``: the user operations that tested nothing, each with the reason.
+    - ``notes``: the outcome of an upgrade or a failover.
     """
 
     created: tuple[str, ...] = ()
@@ -38,6 +39,7 @@ class Coverage:
     single_faults_tried: int = 0
     random_runs: int = 0
     untested: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, tank: OperatorCluster) -> Coverage:
@@ -51,7 +53,7 @@ class Coverage:
         return cls(
             tuple(dict.fromkeys(map(object_name, tank.created))),
             tuple(conditions),
-            tuple(each.words for each in rejections if not each.is_idiom),
+            tuple(each.words for each in rejections if not (each.is_idiom or each.is_lost_race)),
             tank.failures.last_error,
         )
 

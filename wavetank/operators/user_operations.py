@@ -31,7 +31,7 @@ from wavetank.support.errors import BadInput
 from wavetank.support.round_robin import interleave
 
 MAX_EDIT_SCENARIOS = 6
-"""Number of edits that are tested with single faults. Random runs use all edits."""
+"""Number of edits that are tested first. The others are minor scenarios."""
 MAX_CHILD_SCENARIOS = 8
 """Likewise, the number of the operator's objects that are deleted."""
 
@@ -67,10 +67,14 @@ Operations = tuple[UserOperation, ...]
 
 @frozen
 class Scenario:
-    """User ``operations`` to test with single faults. Another scenario covers ``base``."""
+    """User ``operations`` to test with single faults. Another scenario covers ``base``.
+
+    ``is_minor``: whether it waits until the others have run without faults.
+    """
 
     operations: Operations
     base: Operations = ()
+    is_minor: bool = False
 
 
 class User(Protocol):
@@ -170,7 +174,9 @@ class GeneratedUser:
         """Return the creation of all resources, and that followed by each other kind of change."""
         created = tuple(each.create for each in self._resources)
         deleted = tuple(each.delete for each in reversed(self._resources))
-        edits = [*interleave(iter(each.edits) for each in self._resources)][:MAX_EDIT_SCENARIOS]
+        edits = [*interleave(iter(each.edits) for each in self._resources)]
+        minor = (edits[MAX_EDIT_SCENARIOS:], self._child_deletions[MAX_CHILD_SCENARIOS:])
+        del edits[MAX_EDIT_SCENARIOS:]
         reverts = {edit: undo for each in self._resources for edit, undo in each.reverts.items()}
         undone = [(*created, edit, reverts[edit]) for edit in edits if edit in reverts]
         undone += [(*each, each[-2]) for each in undone[:1]]  # creates again what was deleted
@@ -191,6 +197,7 @@ class GeneratedUser:
             *changed[5:],
             *(Scenario(each, each[:-1]) for each in undone),
             Scenario((*created, self._namespace.create), created),
+            *(Scenario((*created, each), created, True) for each in interleave(map(iter, minor))),
         ]
 
     def lifecycle(self) -> Operations:

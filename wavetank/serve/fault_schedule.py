@@ -45,6 +45,9 @@ class FaultType:
 LEADER_LOSS = FaultType("leader", "is interrupted by the loss of the etcd leader")
 """Loss of the etcd leader. Applies only when etcd is replicated."""
 
+FAILOVER = FaultType("failover", "comes after the leader has lost its Lease", is_drawn=False)
+"""A second replica takes over. Applies only to an operator process with leader election."""
+
 _REJECTIONS = (
     FaultType("unavailable", "is rejected: the API server is unavailable"),
     FaultType("throttled", "is rejected: too many requests"),
@@ -91,6 +94,7 @@ FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
     USER: (
         FaultType("away", "happens while the operator is down for {seconds:g} s", (10, 90)),
         FaultType("soon", "follows after only {seconds:g} s", (5, 1, 0.05)),
+        FAILOVER,
     ),
     HISTORY: (
         FaultType("elsewhere", "the operator restarts against the stale API server"),

@@ -44,7 +44,11 @@ DEFAULT_IDLE_S = 400 * 86400.0
 """The idle period of one fault-free run on simulated time. Many certificates last a year."""
 REPETITIONS = 3
 FINAL_STATE_INVARIANT = "operator_converges_to_fault_free_state"
-_ENDLESS = ("operator_eventually_stops_writing", "operator_requests_eventually_succeed")
+_ENDLESS = (
+    "operator_eventually_stops_writing",
+    "operator_requests_eventually_succeed",
+    "operator_has_one_active_leader",
+)
 """Invariants that are violated by what the operator does, not by what it has yet to do."""
 
 
@@ -106,6 +110,7 @@ class ProcessHunt(OperatorHunt):
     - ``limit``: the longest wait for it to become idle (default: four times that, at least 30 s).
     - ``max_runs``: the number of runs after which the search stops.
     - ``idle``: on simulated time, the seconds that pass at the end of one fault-free run.
+    - ``old_command``: starts the previous version, from which upgrades are tested.
     - ``on_run``: called before each run, with what the hunt is doing.
     - ``repetitions``: for each counterexample, by invariant and plan, how often it repeated.
     - ``other_violations``: the invariants that a repetition violated besides the expected one.
@@ -127,12 +132,20 @@ class ProcessHunt(OperatorHunt):
         limit: float | None = None,
         max_runs: int | None = None,
         idle: float = DEFAULT_IDLE_S,
+        old_command: Sequence[str] = (),
     ) -> None:
         self.idle, self.has_idled, self._is_on_schedule = idle, False, False
         self.patience, self.limit = patience, limit or max(MIN_LIMIT_S, 4 * patience)
         waiting = Waiting(MIN_QUIET_S, patience, self.limit, lambda tank: True)
-        self._process = ProcessRunner(command, waiting)
-        super().__init__(self._process, config, without, user=user, invariants=invariants)
+        self._process = ProcessRunner(command, waiting, old_command)
+        super().__init__(
+            self._process,
+            config,
+            without,
+            user=user,
+            invariants=invariants,
+            has_upgrade=bool(old_command),
+        )
         self._oracle = cast(_RevisableOracle, self.oracle)
         self.max_runs = max_runs
         self.on_run: Callable[[str], None] = lambda phase: None

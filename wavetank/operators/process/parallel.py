@@ -35,6 +35,7 @@ class _Report:
     undecided: int
     refused: dict[str, None]
     unanswered: dict[str, None]
+    notes: dict[str, None]
     missing_rules: set[MissingRule]
     unrepeated: list[str]
     premature: dict[frozenset[str], str]
@@ -106,6 +107,7 @@ class ParallelProcessHunt(ProcessHunt):
             self.undecided,
             self.refused,
             self.unanswered,
+            self.notes,
             self.missing_rules,
             self.unrepeated,
             self.premature,
@@ -126,6 +128,7 @@ class ParallelProcessHunt(ProcessHunt):
             self.steps += report.steps
             self.refused |= report.refused
             self.unanswered |= report.unanswered
+            self.notes |= report.notes
             self.missing_rules |= report.missing_rules
             self.unrepeated += report.unrepeated
             self.premature |= report.premature

@@ -59,15 +59,21 @@ class OperatorPod:
     """The ``process`` that runs ``command``, and the ``listener`` that passes its requests on.
 
     Each has its own ``namespaces``, where the system allows them, and needs its own ``home``.
+    Without a manager in the manifests, ``hostname`` tells replicas apart.
     ``on_start`` is called with lines that say what a start takes from the manifests.
     """
 
     def __init__(
-        self, tank: OperatorSimulation, name: str, command: Sequence[str], home: Path
+        self,
+        tank: OperatorSimulation,
+        name: str,
+        command: Sequence[str],
+        home: Path,
+        hostname: str = "",
     ) -> None:
         self._tank, self._command, self._home = tank, command, home
         self._manager = manager_of(tank.config)
-        self._name = ""
+        self._name = hostname
         self._container: Container | None = None
         self._mounts: dict[str, tuple[str, str]] = {}
         self._written: dict[str, Files] = {}

@@ -9,7 +9,7 @@ from typing import Any
 
 from wavetank.operators.interface import OperatorRun
 from wavetank.operators.process.clock import UncontrollableError, go_binary
-from wavetank.operators.process.simulated_time import SimulatedTimeSimulation
+from wavetank.operators.process.replicas import ReplicaSimulation, SimulatedTimeReplicas
 from wavetank.operators.process.simulation import ProcessSimulation, Waiting
 from wavetank.operators.request_text import describe_no_answer
 from wavetank.operators.user_operations import UserOperation
@@ -20,21 +20,25 @@ from wavetank.support.watchdog import watched_folder
 
 
 class ProcessRunner:
-    """Runs ``command``. ``waiting`` applies to the next run.
+    """Runs ``command``, and ``old_command`` before an upgrade. ``waiting`` applies to the next run.
 
     ``longest_pause`` is the longest idle time after which the operator wrote in a fault-free run.
     ``why_real_time`` says why the operator's clock is not simulated, or is "" if it is.
     ``on_first_start`` is called with lines that say what the operator gets from its manifests.
     """
 
-    def __init__(self, command: Sequence[str], waiting: Waiting) -> None:
+    def __init__(
+        self, command: Sequence[str], waiting: Waiting, old_command: Sequence[str] = ()
+    ) -> None:
         require_posix("--operator with a command")
         self.command, self.waiting = tuple(command), waiting
+        self.old_command = tuple(old_command)
         self.longest_pause = 0.0
         self._has_run = False
         self.why_real_time = ""
         try:
-            go_binary(self.command[0], os.environ)
+            for program in (self.command[0], *old_command[:1]):
+                go_binary(program, os.environ)
         except UncontrollableError as error:
             self.why_real_time = str(error)
         self.on_first_start: Callable[[Sequence[str]], None] = lambda taken: None
@@ -54,9 +58,11 @@ class ProcessRunner:
         self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator to the end. Raises ``BadInput``, with its log, if it does not work."""
-        simulation = ProcessSimulation if self.why_real_time else SimulatedTimeSimulation
+        simulation = ReplicaSimulation if self.why_real_time else SimulatedTimeReplicas
         with watched_folder("wavetank-operator-") as home:
-            tank = simulation(config, errands, fate, self.waiting, self.name, self.command, home)
+            tank = simulation(
+                config, errands, fate, self.waiting, self.name, self.command, home, self.old_command
+            )
             tank.pod.on_start = self._announce
             try:
                 tank.play()

@@ -89,7 +89,7 @@ class CutShortError(Exception):
     """The operator has not become idle within the limit, or has sent too many requests."""
 
 
-def _with_json_body(request: IncomingRequest) -> IncomingRequest:
+def with_json_body(request: IncomingRequest) -> IncomingRequest:
     """Convert a protobuf body, so that the report can name the object in it."""
     if "protobuf" in request.headers.get("content-type", ""):
         with suppress(ProtobufDecodeError):
@@ -336,7 +336,7 @@ class ProcessSimulation(OperatorSimulation):
         pause = self._pause = max(self._pause, self._idle)
         if not self._timeouts:  # an operator without watches notices a change at its next poll
             self.longest_pause = max(self.longest_pause, self._idle - self._idle_at_request)
-        answer, fault = super().respond(_with_json_body(request))
+        answer, fault = super().respond(with_json_body(request))
         shape = request_shape(request.method, request.target)
         if self.fate.counts.total() > events:
             self.has_connected = self._is_ready = True

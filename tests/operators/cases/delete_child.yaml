@@ -1,0 +1,2 @@
+- create: Site/home
+- delete: ConfigMap/default/home

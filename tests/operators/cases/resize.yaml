@@ -1,0 +1,3 @@
+- create: Site/home
+- patch: Site/home
+  with: {spec: {size: 2}}
