@@ -73,6 +73,7 @@ def pytest_apart(folder: Path, *options: str) -> pytest.RunResult:
         return pytest.main(["-p", "no:cacheprovider", *options])
 
     done = apart(session, folder)
+    print(done.stdout, done.stderr)  # shown if the test fails
     return pytest.RunResult(
         done.returncode, done.stdout.splitlines(), done.stderr.splitlines(), duration=0
     )

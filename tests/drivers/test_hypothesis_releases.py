@@ -110,3 +110,14 @@ def test_the_machine_drives_a_hunt():
     result = HuntRequest.of(world="raft", plain=True, driver="machine", budget="500").carry_out()
     assert result.steps >= 500
     assert not result.traces
+
+
+def test_each_machine_has_its_own_default_number_of_runs():
+    class Short(KubeMachine):
+        default_examples, default_rules = 7, 8
+
+    class Shorter(Short):
+        default_examples = 3
+
+    used = [each.TestCase.settings for each in (Short, Shorter)]
+    assert [(each.max_examples, each.stateful_step_count) for each in used] == [(7, 8), (3, 8)]

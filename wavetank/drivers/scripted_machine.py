@@ -17,7 +17,7 @@ from inspect import getclosurevars, isfunction
 from typing import Any, ClassVar, Generic, NoReturn, Self, TypeVar
 
 from attrs import frozen
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import RuleBasedStateMachine
@@ -139,10 +139,11 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
     @classmethod
     def _to_test_case(cls) -> Any:
         case: Any = super()._to_test_case()  # cached by Hypothesis, in a way that varies
-        if "_has_default_settings" not in vars(case):
-            case.settings = cls._default_settings(case.settings)
+        if "_defaults" not in vars(case):
+            profile = settings(deadline=None, suppress_health_check=list(HealthCheck))
+            case._defaults = cls._default_settings(profile)
+            case.settings = _settings_of_a_parent(case) or case._defaults
             case.runTest = _judged(cls, case.runTest)
-            case._has_default_settings = True
         return case
 
     @classmethod
@@ -426,6 +427,19 @@ def _ending_set_up(initialize: Callable[..., None]) -> Callable[..., None]:
             machine._is_set_up = True
 
     return run
+
+
+def _settings_of_a_parent(case: Any) -> settings | None:
+    """Return the settings that a user gave a parent machine, if this Hypothesis inherits them.
+
+    Defaults are not inherited: they depend on the class, and on the profile that is active now.
+    """
+    for parent in case.__mro__[1:]:
+        chosen: settings | None = vars(parent).get("settings")
+        is_root = parent is RuleBasedStateMachine.TestCase
+        if chosen not in (None, vars(parent).get("_defaults")) and not is_root:
+            return chosen
+    return None
 
 
 def _judged(machine: type[ScriptedMachine[Any]], run_test: Any) -> Any:
