@@ -245,7 +245,8 @@ def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp
     )
 
 
-OLD = "{apiVersion: v1beta3, kind: ReplicationController, metadata: {name: old}}"
+OLD = """{apiVersion: apps.openshift.io/v1, kind: DeploymentConfig, metadata: {name: old},
+  spec: {template: {spec: {containers: [{name: web, image: web}]}}}}"""
 
 
 def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
@@ -260,7 +261,7 @@ def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
     left_out.write_text(f"{Path(few).read_text()}\n---\n{OLD}")
     assert main(["hunt", "--world", str(left_out), "--budget", "50", "--no-save"]) == 3
     told = capsys.readouterr()
-    assert "no controller for these kinds): ReplicationController (1)" in told.err
+    assert "no controller for these kinds): DeploymentConfig" in told.err
     assert "Some manifests were not simulated" in told.out
 
 

@@ -85,7 +85,7 @@ def test_a_budget_is_a_time_or_a_number_of_steps(text: str, budget: Budget) -> N
     assert Budget.parse(text) == budget
 
 
-@pytest.mark.parametrize("text", ["", "soon", "-1", "0", "s", "1d"])
+@pytest.mark.parametrize("text", ["", "soon", "-1", "0", "s", "1w"])
 def test_a_budget_that_is_none_says_what_would_be_right(text: str) -> None:
     with pytest.raises(BadInput, match="expected a duration such as 60s"):
         Budget.parse(text)

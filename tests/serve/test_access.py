@@ -81,13 +81,14 @@ def test_the_invariant_notices_a_level_that_is_not_enforced(monkeypatch):
 
 def test_a_controller_gets_no_pod_past_pod_security():
     session = restricted()
-    annotations = {"container.apparmor.security.beta.kubernetes.io/c": "\u20ac\r\nX: y"}
-    template = POD | {"metadata": {"labels": {"app": "a"}, "annotations": annotations}}
+    context = {"securityContext": {"seLinuxOptions": {"type": "\u20ac\r\nX: y"}}}
+    template = {"metadata": {"labels": {"app": "a"}}, "spec": POD["spec"] | context}
     spec = {"selector": {"matchLabels": {"app": "a"}}, "template": template}
     path = "/apis/apps/v1/namespaces/default/replicasets"
     response = send(session, "POST", path, {"metadata": {"name": "web"}, "spec": spec})
     warning = dict(response.headers)["Warning"]
     assert "would violate PodSecurity" in warning
+    assert "X: y" in warning
     assert warning.isascii()
     assert warning.isprintable()
     session.settle()

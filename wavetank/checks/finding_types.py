@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import cache
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from wavetank.checks.rules import declared
 from wavetank.invariants.renamed import present_name, released_name
@@ -15,7 +15,13 @@ VIOLATION_SUFFIX = ": not so"
 """Ends the name of a finding that is named after a violated invariant."""
 
 
-class FindingType(NamedTuple):
+class _Names(NamedTuple):
+    id: str
+    headline: str
+    name: str = ""
+
+
+class FindingType(_Names):
     """A type of finding.
 
     - ``id``: its stable identifier, for ``--accept``, SARIF and JUnit.
@@ -26,10 +32,12 @@ class FindingType(NamedTuple):
       such a type is one only because the cluster may have what the manifests lack.
     """
 
-    id: str
-    headline: str
-    name: str = ""
-    is_blocking: bool = False
+    is_blocking = False  # not an item, because programs unpack the three names
+
+    def __new__(cls, id: str, headline: str, name: str = "", *, is_blocking: bool = False) -> Self:
+        kind = super().__new__(cls, id, headline, name)
+        kind.is_blocking = is_blocking
+        return kind
 
     def is_called(self, text: str) -> bool:
         """Return whether ``text`` is its id, headline, name or former SARIF rule id.
