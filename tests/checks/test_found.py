@@ -261,7 +261,7 @@ def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
     left_out.write_text(f"{Path(few).read_text()}\n---\n{OLD}")
     assert main(["hunt", "--world", str(left_out), "--budget", "50", "--no-save"]) == 3
     told = capsys.readouterr()
-    assert "no controller for these kinds): DeploymentConfig" in told.err
+    assert "(unknown kinds): DeploymentConfig.apps.openshift.io (1)" in told.err
     assert "Some manifests were not simulated" in told.out
 
 
