@@ -24,7 +24,7 @@ def test_the_port_is_feasible_and_holds(capsys, tmp_path) -> None:
         capsys, "check", str(EXAMPLES / "port"), "--budget", "500", "--save", str(tmp_path)
     )
     assert code == 0, out
-    assert out.splitlines()[-1].startswith("no errors; simulated")
+    assert out.splitlines()[-1].startswith("no errors; checked ")
 
 
 @pytest.mark.slow

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+import os
+from collections.abc import Callable, Collection
 from pathlib import Path
 
-from attrs import frozen
+from attrs import field, frozen
 
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.findings import FAIL_LEVELS
 from wavetank.manifests.files import read_texts
 from wavetank.manifests.located_yaml import Located, parse_documents
+from wavetank.manifests.repository import ReadOptions
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.namespaces import check_namespace
 
 CONFIG_NAME = ".wavetank.yaml"
+
+CONFIG_VERSION = 2
+"""Version 2 added the keys for repositories. A file without ``version`` is version 1."""
+
+_REPOSITORY_KEYS = ("exclude", "skip-remote", "sources", "values", "variables")
 
 
 @frozen
@@ -24,6 +31,7 @@ class CheckConfig:
     namespace: str = ""
     fail_on: str = ""
     accept: tuple[Acceptance, ...] = ()
+    reading: ReadOptions = field(factory=ReadOptions)
 
 
 def find_repository_root() -> Path:
@@ -50,7 +58,9 @@ def read_config(path: Path | None) -> CheckConfig:
     documents = [document for _, document in parse_documents(text, file)]
     if len(documents) > 1:
         raise _error(path, documents[1], "expected one YAML document")
-    keys = ("accept", "fail-on", "namespace")
+    if documents and isinstance(documents[0].value, dict):
+        _check_version(path, documents[0].value)
+    keys = ("accept", "fail-on", "namespace", *_REPOSITORY_KEYS, "version")
     fields = _mapping(path, documents[0], keys) if documents else {}
     fail_on = _text(path, fields.get("fail-on"))
     if fail_on and fail_on not in FAIL_LEVELS:
@@ -61,7 +71,64 @@ def read_config(path: Path | None) -> CheckConfig:
     accept = tuple(_acceptance(path, entry) for entry in entries.value or ())
     if namespace := _text(path, fields.get("namespace")):
         check_namespace(namespace, f"{path}: line {fields['namespace'].line}: namespace")
-    return CheckConfig(namespace, fail_on, accept)
+    return CheckConfig(namespace, fail_on, accept, _read_options(path, fields))
+
+
+def _check_version(path: Path, fields: dict[str, Located]) -> None:
+    version = fields.get("version", Located(1, 1))
+    if type(version.value) is not int or not 1 <= version.value <= CONFIG_VERSION:
+        message = f"version: expected 1 to {CONFIG_VERSION}; a later one needs a newer wavetank"
+        raise _error(path, version, message)
+    for key in _REPOSITORY_KEYS:
+        if key in fields and version.value < 2:
+            raise _error(path, fields[key], f"{key} needs the line `version: 2` in this file")
+
+
+def _read_options(path: Path, fields: dict[str, Located]) -> ReadOptions:
+    """Paths are relative to the file. It cannot allow downloads or plugins."""
+
+    def entries(key: str) -> Collection[tuple[str, Located]]:
+        node = fields.get(key, Located(None, 1))
+        if not isinstance(node.value, dict | None):
+            raise _error(path, node, f"{key}: expected a mapping")
+        return (node.value or {}).items()
+
+    def existing(node: Located, exists: Callable[[Path], bool], noun: str) -> str:
+        if not exists(found := path.parent / _text(path, node)):
+            raise _error(path, node, f"{truncate_name(node.value)}: no such {noun}")
+        return str(found)
+
+    def anchored(pattern: str) -> str:
+        is_path = "/" in pattern.rstrip("/").partition(" ")[0]
+        return str(path.absolute().parent / pattern.lstrip("/")) if is_path else pattern
+
+    skip_remote = fields.get("skip-remote", Located(False, 1))
+    if not isinstance(skip_remote.value, bool):
+        raise _error(path, skip_remote, "skip-remote: expected true or false")
+    return ReadOptions(
+        tuple(anchored(_text(path, each)) for each in _items(fields.get("exclude"))),
+        skip_remote.value,
+        values=tuple(
+            (
+                existing(Located(chart, files.line), os.path.isdir, "directory"),
+                existing(file, os.path.isfile, "file"),
+            )
+            for chart, files in entries("values")
+            for file in _items(files)
+        ),
+        variables={
+            name: str(each.value) if type(each.value) is int else _text(path, each)
+            for name, each in entries("variables")
+        },
+        sources={url: existing(at, os.path.isdir, "directory") for url, at in entries("sources")},
+    )
+
+
+def _items(node: Located | None) -> list[Located]:
+    """Return the items of a list, or a single value as a list."""
+    if node is None or node.value is None:
+        return []
+    return node.value if isinstance(node.value, list) else [node]
 
 
 def _acceptance(path: Path, entry: Located) -> Acceptance:

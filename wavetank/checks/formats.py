@@ -24,7 +24,9 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import STDIN_NAME, format_location, object_index
 from wavetank.checks.runner import CheckResult
+from wavetank.checks.scope import encode_scope, format_scope
 from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.unread import Obstacle
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__
 
@@ -35,6 +37,9 @@ SARIF_LEVELS = {
     Severity.NOTE: "note",
 }
 """The SARIF level of each severity."""
+
+UNREAD_ENTRIES = ("skipped-input", Severity.UNDECIDED), ("invalid-document", Severity.WRONG)
+"""The names and severities under which unread input is reported. Neither can be accepted."""
 
 MAX_SARIF_DESCRIPTION = 1024
 """The most characters that GitHub accepts in the description of a rule."""
@@ -79,7 +84,12 @@ def finding_of_counterexample(trace: Trace) -> ManifestFinding:
 
 
 def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
-    """Yield all findings and counterexamples, errors first."""
+    """Yield all findings and counterexamples, errors first, and the input that was not read."""
+    for unread in (*checked.invalid, *checked.skipped):
+        name, weight = UNREAD_ENTRIES[unread.obstacle is Obstacle.INVALID]
+        fix = unread.fix or "correct the document"
+        lines = f"{unread.title}: {unread.reason}", f"fix: {fix}"
+        yield ReportEntry(name, lines, weight, unread.place, unread.title, fix)
     index = object_index(checked.manifests)
     findings = (*checked.causes, *map(finding_of_counterexample, checked.result.traces))
     for each in sorted(findings, key=lambda finding: finding.weight.rank):
@@ -129,6 +139,7 @@ def format_sarif(checked: CheckResult) -> str:
             }
         ],
         "results": results,
+        "properties": {"scope": format_scope(checked), **encode_scope(checked)},
     }
     schema = "https://json.schemastore.org/sarif-2.1.0.json"
     return json.dumps({"$schema": schema, "version": "2.1.0", "runs": [run]}, indent=2)
@@ -150,12 +161,13 @@ def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
     kind = finding_type(first.name)
     description = f"{kind.headline}. For example: {first.lines[0]}"
     accept = f"To accept this finding, add {kind.id} to the accept list in .wavetank.yaml."
+    is_acceptable = first.weight.is_decided and first.name not in dict(UNREAD_ENTRIES)
     rule: dict[str, Any] = {
         "id": kind.id,
         "name": kind.headline,
         "shortDescription": _sarif_message(kind.headline),
         "fullDescription": _sarif_message(description, MAX_SARIF_DESCRIPTION),
-        "help": _sarif_message(f"Fix: {first.fix}" + f"\n\n{accept}" * first.weight.is_decided),
+        "help": _sarif_message(f"Fix: {first.fix}" + f"\n\n{accept}" * is_acceptable),
         "defaultConfiguration": {"level": SARIF_LEVELS[first.weight]},
         "properties": {"tags": ["kubernetes", "reliability"]},
     }
@@ -229,6 +241,7 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
     suite.set("failures", str(len(suite.findall("testcase/failure"))))
     suite.set("errors", "0")
     suite.set("skipped", str(len(suite.findall("testcase/skipped"))))
+    Xml.SubElement(suite, "system-out").text = format_scope(checked)
     Xml.indent(suite)
     # XML 1.0 cannot represent most control characters, not even as character references.
     text = _NOT_XML.sub(lambda bad: ascii(bad[0])[1:-1], Xml.tostring(suite, encoding="unicode"))

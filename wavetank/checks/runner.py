@@ -40,8 +40,7 @@ from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.checks.unknown_objects import lower_if_supplied
-from wavetank.checks.upgrade.plan import Upgrade, plan_upgrade, with_surroundings
-from wavetank.checks.upgrade.releases import plan_releases
+from wavetank.checks.upgrade.plan import Upgrade
 from wavetank.extensions import loaded_extensions
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntProgress, HuntResult
@@ -57,14 +56,13 @@ from wavetank.inventory.kinds import (
     describe_unchecked_input,
     list_skipped_workloads,
 )
-from wavetank.inventory.workloads import kind_and_key_of, pod_of
-from wavetank.manifests import Manifests, read_manifests
-from wavetank.manifests.adapters.translation import with_stand_ins
-from wavetank.manifests.ordering import in_canonical_order
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.repository import Renderer
+from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.deadlines import time_limit
-from wavetank.support.input_warnings import on_warning
 from wavetank.variants.restrictions import UNRESTRICTED
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
@@ -134,6 +132,8 @@ class CheckResult:
     - ``not_hunted``: why nothing was simulated, or "".
     - ``accepted``: the findings that the user has accepted, which are not in ``causes``.
     - ``upgrade``: a description of the simulated upgrade, or "".
+    - ``environments``: the overlays, clusters and charts that were checked separately.
+    - ``workloads``: the number of workloads that were checked, in all of these.
     """
 
     paths: tuple[str, ...]
@@ -147,6 +147,8 @@ class CheckResult:
     days: OperationsResult = OperationsResult()
     accepted: tuple[ManifestFinding, ...] = ()
     upgrade: str = ""
+    environments: tuple[str, ...] = field(default=(), kw_only=True)
+    workloads: int = field(default=0, kw_only=True)
 
     @property
     def problems(self) -> int:
@@ -165,6 +167,17 @@ class CheckResult:
         return sum(cause.weight is Severity.NOTE for cause in self.causes)
 
     @property
+    def invalid(self) -> tuple[Unread, ...]:
+        """The documents that a cluster rejects, and the files that cannot be read."""
+        return tuple(each for each in self.manifests.unread if each.obstacle is Obstacle.INVALID)
+
+    @property
+    def skipped(self) -> tuple[Unread, ...]:
+        """The input that was not rendered, and that the user has not excluded."""
+        obstacles = Obstacle.UNAVAILABLE, Obstacle.FAILED
+        return tuple(each for each in self.manifests.unread if each.obstacle in obstacles)
+
+    @property
     def gaps(self) -> tuple[str, ...]:
         """Messages about the parts of the input that were not checked."""
         messages = describe_unsimulated_kinds(self.unseen) if self.unseen else "", self.not_hunted
@@ -174,7 +187,7 @@ class CheckResult:
     def is_undecided(self) -> bool:
         """Whether no problem was found but something was left unchecked."""
         left_open = any(cause.undecided for cause in self.causes) or self.result.traces
-        return not self.problems and bool(left_open or self.gaps)
+        return not self.problems and bool(left_open or self.gaps or self.skipped or self.invalid)
 
 
 @frozen
@@ -225,6 +238,8 @@ def check(
     upgrade_from: Sequence[str] = (),
     apply_with: str = "auto",
     verify_notes: bool = False,
+    renderer: Renderer | None = None,
+    keep_going: bool = False,
 ) -> CheckResult:
     """Read the manifests, check them, simulate routine operations, and hunt.
 
@@ -234,24 +249,17 @@ def check(
     - ``upgrade_from``: the old manifests or a cluster dump, from which the upgrade is simulated.
     - ``apply_with``: the tool of that upgrade, a key of ``upgrade.plan.TOOLS``, or ``auto``.
     - ``verify_notes``: whether the fixes of notes are simulated, as those of warnings are.
+    - ``renderer``: holds the options for reading a repository.
+    - ``keep_going``: list invalid documents in the result and check the rest, instead of raising.
 
     An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
+    from wavetank.checks.environments import check_environments
+
     options = CheckOptions(
         tuple(paths), budget, seed, conditions, on_progress, jobs, all_traces, verify_notes
     )
-    limit = options.limit
-    with time_limit(limit.seconds) as reading:
-        with on_warning(lambda message: None):  # they become findings
-            manifests = in_canonical_order(with_stand_ins(read_manifests(paths)))
-        upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
-        releases = list(plan_releases(upgrade.old, manifests, apply_with)) if upgrade else []
-        manifests = with_surroundings(upgrade) if upgrade else manifests
-    if reading.passed:
-        why = f"the manifests were not read within the limit of {limit}; increase --timeout"
-        return options.empty_result(why)
-    checked = check_manifests(manifests, options, upgrades=releases)
-    return evolve(checked, upgrade=upgrade.summary if upgrade else "")
+    return check_environments(options, renderer or Renderer(), upgrade_from, apply_with, keep_going)
 
 
 def check_manifests(
@@ -307,6 +315,7 @@ def check_manifests(
         list_skipped_workloads(manifests, SIMULATED_KINDS),
         work.not_hunted,
         work.days,
+        workloads=len(all_pod_sources(manifests)),
     )
 
 

@@ -31,10 +31,12 @@ from wavetank.checks.linters import (
 )
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import CheckResult, check
+from wavetank.checks.scope import encode_scope
 from wavetank.checks.upgrade.plan import TOOLS
 from wavetank.cli.check_report import (
     SEPARATELY_SIMULATED_KINDS,
     SavedTraces,
+    check_progress,
     format_summary,
     print_report,
 )
@@ -57,11 +59,14 @@ from wavetank.cli.options import (
     warn,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import is_verbose, print_line, progress
+from wavetank.cli.repository_options import add_repository_options, read_options_of
+from wavetank.cli.streams import as_plain_text
+from wavetank.cli.terminal import is_verbose, print_line
 from wavetank.extensions import load_extensions
 from wavetank.hunts.budget import Budget
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_keys
+from wavetank.manifests.repository import Renderer
 from wavetank.report.hunt_summary import covered_as_json
 from wavetank.support.errors import BadInput, did_you_mean
 from wavetank.support.log_commands import escape_log_commands
@@ -73,14 +78,16 @@ from wavetank.traces.trace import Trace
 EPILOG = """\
 examples:
   wavetank check examples/port
+  wavetank check . --exclude docs --skip-remote
   helm template . -n prod | wavetank check - -n prod
   wavetank check new.yaml --from old.yaml
   wavetank check k8s/ --format sarif > wavetank.sarif
   wavetank check k8s/ --with slo.py --start-converged --faults none --user-operations rollout
   wavetank check k8s/ --strict --accept 'service-selects-no-pods=Service prod/vault-active'
 
-exit codes: 0 no errors (see --fail-on), 1 errors, 2 bad input, 3 undecided (--timeout or another
-limit was reached, the verdict depends on a kind that is not modelled, or there is nothing to check)
+exit codes: 0 no errors (see --fail-on), 1 errors, 2 bad input or an invalid document, 3 undecided
+(a release or file was skipped, --timeout or another limit was reached, the verdict depends on a
+kind that is not modelled, or there is nothing to check)
 """
 
 MAX_DEFAULT_JOBS = 4
@@ -97,8 +104,14 @@ def add_to(commands: Any) -> None:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
-    add("paths", nargs="+", metavar="PATH", help="Manifest files, directories, or - for stdin")
+    add(
+        "paths",
+        nargs="+",
+        metavar="PATH",
+        help="Manifests, charts, kustomizations, a repository, or - for stdin",
+    )
     add_namespace_option(parser)
+    add_repository_options(parser)
     add(
         "--from",
         dest="upgrade_from",
@@ -184,7 +197,9 @@ def run(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     folder, html = trace_folder_of(options), html_path_of(options)
     budget = budget_of(options, None)
-    with default_namespace(options.namespace or settings.namespace), progress("check") as report:
+    namespace = options.namespace or settings.namespace
+    with default_namespace(namespace), check_progress() as (announce, report):
+        renderer = Renderer(read_options_of(options, settings.reading), announce)
         checked = check(
             options.paths,
             budget=None if budget == Budget() else budget,
@@ -196,7 +211,14 @@ def run(options: argparse.Namespace) -> int:
             upgrade_from=options.upgrade_from,
             apply_with=options.apply_with,
             verify_notes=is_verbose(),
+            renderer=renderer,
+            keep_going=True,
         )
+    for message in dict.fromkeys(each.message for each in checked.invalid):
+        print(as_plain_text(f"wavetank: {message}"), file=sys.stderr)
+    has_more = checked.manifests.objects or checked.causes or checked.skipped
+    if checked.invalid and not has_more and options.format not in FORMATS:
+        return 2
     checked = _accept(checked, options.accept, settings.accept)
     wanted = [each for each in checked.causes if options.save_all or each.weight is Severity.WRONG]
     traces = (*_traces_of(wanted), *checked.result.traces)
@@ -208,6 +230,8 @@ def run(options: argparse.Namespace) -> int:
     write_html_report(
         html, "check", [format_summary(checked)], checked.result.traces, checked.causes
     )
+    if checked.invalid:
+        return 2
     if checked.problems or any(each.weight.reaches(fail_on) for each in checked.causes):
         return 1
     if checked.result.interrupted:
@@ -227,6 +251,8 @@ def _accept(
     written = (*configured, *annotated_acceptances(checked.manifests))
     for message in dict.fromkeys(describe_unknown_ids(written, checked.causes)):
         warn(message)
+    if len(checked.environments) > 1:  # each has applied its own annotations
+        written = tuple(configured)
     for text in flags:
         after = accept_findings(checked, [Acceptance.parse(text)])
         matched = sum(each not in after.causes for each in checked.causes)
@@ -253,7 +279,8 @@ def _all_traces(checked: CheckResult) -> tuple[Trace, ...]:
 
 
 def _linter_verdicts(checked: CheckResult) -> dict[str, str]:
-    is_whole = not checked.not_hunted and not any(cause.undecided for cause in checked.causes)
+    has_gaps = checked.not_hunted or checked.skipped or checked.invalid
+    is_whole = not has_gaps and not any(cause.undecided for cause in checked.causes)
     found = (*checked.causes, *checked.accepted)
     return linter_verdicts((each for each in found if not each.undecided), is_whole=is_whole)
 
@@ -303,6 +330,8 @@ def _format_json(checked: CheckResult, kept: SaveResult) -> str:
     result, manifests = checked.result, checked.manifests
     data: dict[str, Any] = {
         "paths": list(checked.paths),
+        "summary": format_summary(checked),
+        **encode_scope(checked),
         "seed": result.seed,
         "runs": result.episodes,
         "steps": result.steps,

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 
 from wavetank.checks.config_file import CONFIG_NAME
@@ -11,12 +13,15 @@ from wavetank.checks.formats import finding_of_counterexample
 from wavetank.checks.locations import ObjectIndex, format_location, object_index
 from wavetank.checks.notes import collect_notes, format_note
 from wavetank.checks.runner import SECONDS_PER_POD, CheckResult
+from wavetank.checks.scope import count_unread, format_scope
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.options import format_skipped
-from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
+from wavetank.cli.terminal import is_verbose, logged_status, print_line, print_result, wrap_line
+from wavetank.hunts.hunt import HuntProgress
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.nodes import describe_generated_nodes
+from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.report.hunt_summary import format_covered
 from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.traces.trace import Trace
@@ -37,9 +42,30 @@ MAX_PRINTED_WARNINGS = 3
 MAX_LISTED_FINDINGS = 20
 """Maximum number of omitted findings whose objects are listed by name."""
 
+MAX_PRINTED_UNREAD = 5
+"""Maximum number of skipped releases and files printed per fix."""
+
 REPLAY_PREFIX = "replay it: "
 
 SavedTraces = Mapping[Trace, Path | None]
+
+
+@contextmanager
+def check_progress() -> Iterator[tuple[Callable[[str], None], Callable[[HuntProgress], None]]]:
+    """Yield functions that show a stage, which a log gets too, and the progress within it."""
+    stage = "check"
+    with logged_status("check: reading") as show:
+
+        def announce(text: str) -> None:
+            nonlocal stage
+            stage = text if text.startswith("checking") else "check"
+            show(text)
+
+        def report(now: HuntProgress) -> None:
+            if sys.stderr.isatty() or stage != "check":
+                show(f"{stage}: {now.doing}: {now.episodes:,} runs, {now.steps:,} steps")
+
+        yield announce, report
 
 
 def print_report(checked: CheckResult, saved: SavedTraces) -> None:
@@ -55,7 +81,7 @@ def print_report(checked: CheckResult, saved: SavedTraces) -> None:
             if (finding := finding_of_counterexample(trace)).weight is severity:
                 lines = _format_counterexample(finding, trace, index, saved)
                 _print_block(_format_heading(finding), lines, is_wrapped=True)
-    for line in _format_scope(checked):
+    for line in (*_format_unread(checked), *_format_scope(checked)):
         print_line(wrap_line(line, WIDTH))
     print_result(format_summary(checked))
 
@@ -149,27 +175,53 @@ def _suggest_namespace(checked: CheckResult) -> Iterator[str]:
         )
 
 
+def _format_unread(checked: CheckResult) -> Iterator[str]:
+    """Yield what was skipped, grouped by its fix, and what was left out."""
+    groups: dict[str | None, list[Unread]] = {}
+    for each in checked.skipped:
+        groups.setdefault(each.fix, []).append(each)
+    if excluded := [e for e in checked.manifests.unread if e.obstacle is Obstacle.EXCLUDED]:
+        groups[None] = excluded
+    for fix, group in groups.items():
+        yield f"{'left out' if fix is None else 'skipped'} {count_unread(group)}:"
+        lines = list({(each.title, each.reason): each.describe() for each in group}.values())
+        limit = len(lines) if is_verbose() else MAX_PRINTED_UNREAD
+        yield from (f"  {line}" for line in lines[:limit])
+        if lines[limit:]:
+            yield f"  and {len(lines) - limit:,} more in --verbose"
+        if fix:
+            yield f"  fix: {fix}"
+
+
 def _format_scope(checked: CheckResult) -> Iterator[str]:
     """Yield what was not checked and, with ``--verbose``, what was assumed and simulated."""
     manifests, days = checked.manifests, checked.days
     if is_verbose():
         yield from format_skipped(manifests, SEPARATELY_SIMULATED_KINDS)
+        if len(checked.environments) > 1:
+            yield f"checked separately: {', '.join(checked.environments)}"
         if checked.made_up and days.is_at_rest:
             yield describe_generated_nodes(checked.config.nodes)
         if not checked.not_hunted:
             yield from _format_coverage(checked)
     else:
-        if checked.is_undecided and manifests.skipped:
+        if checked.is_undecided and manifests.skipped and not manifests.unread:
             yield format_skipped(manifests)[0]
-        for line in manifests.passed_over:
-            if "Helm creates it only" not in line and f"{CONFIG_NAME}: " not in line:
-                yield f"skipped: {line}"
+        lines = [
+            f"skipped: {line}"
+            for line in manifests.passed_over
+            if "Helm creates it only" not in line and f"{CONFIG_NAME}: " not in line
+        ]
+        if len(lines) > MAX_PRINTED_UNREAD:
+            lines = [f"{len(lines):,} files are not manifests; --verbose lists them"]
+        yield from lines
     if not checked.result.traces:
         yield from format_covered(checked.result)
     yield from filter(None, (checked.upgrade, *checked.gaps))
-    if checked.problems or checked.warnings:
+    if (checked.problems or checked.warnings) and len(checked.environments) < 2:
         yield from _suggest_namespace(checked)
-    if not (checked.not_hunted or days.is_at_rest or checked.result.interrupted):
+    is_explained = checked.not_hunted or days.is_at_rest or checked.result.interrupted
+    if checked.workloads and not is_explained:
         yield "no rollout or drain was simulated: the cluster did not converge"
     if days.parts:
         seconds = round(SECONDS_PER_POD * estimate_pods(checked.config)) + 1
@@ -199,8 +251,9 @@ def _format_coverage(checked: CheckResult) -> Iterator[str]:
 def format_summary(checked: CheckResult) -> str:
     """Return the last line: the verdict, the numbers of findings, and what was simulated."""
     result, days = checked.result, checked.days
-    if checked.problems:
-        counts = [format_count(checked.problems, "error")]
+    if checked.problems or checked.invalid:
+        failures = (len(checked.invalid), "invalid document"), (checked.problems, "error")
+        counts = [format_count(number, noun) for number, noun in failures if number]
     elif checked.is_undecided or result.interrupted:
         counts = ["undecided, the check is incomplete"]
     else:
@@ -216,6 +269,7 @@ def format_summary(checked: CheckResult) -> str:
     if result.episodes:
         done.append(f"{format_count(result.steps, 'step')} with faults")
     nodes = format_count(len(checked.config.nodes), "generated node" if checked.made_up else "node")
-    scope = f"simulated {' and '.join(done)} on {nodes}" if done else "nothing was simulated"
+    where = f" on {nodes}" * (len(checked.environments) < 2)
+    scope = f"simulated {' and '.join(done)}{where}" if done else "nothing was simulated"
     suffix = ", interrupted" if result.interrupted else ""
-    return f"{', '.join(counts)}; {scope}, seed {result.seed}{suffix}"
+    return f"{', '.join(counts)}; {format_scope(checked)}; {scope}, seed {result.seed}{suffix}"

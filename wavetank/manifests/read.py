@@ -113,7 +113,7 @@ class Manifests:
     - ``stand_ins``, ``problems``: what adapters have made of these (``adapters/translation.py``).
     - ``unread``: the releases that were not rendered, and the invalid documents.
     - ``elsewhere``: by title, the objects of releases that are checked separately, but may run in
-      the same cluster.
+      the same cluster. An empty title stands for any object.
     """
 
     objects: tuple[KubeObject, ...]
@@ -142,7 +142,7 @@ class Manifests:
     def unread_source(self, kind: str, namespace: str, name: str = "") -> Unread | None:
         """Return unread input that may contain such an object. An empty argument matches any."""
         for key in (f"{namespace}/{name}", f"{current_namespace()}/{name}", name):
-            if place := self.elsewhere.get(f"{kind} {key}"):
+            if place := self.elsewhere.get(f"{kind} {key}") or self.elsewhere.get(""):
                 title = place.release or f"file {place.file}"
                 return Unread(title, "it is checked separately", place, obstacle=Obstacle.EXCLUDED)
         return next((each for each in self.unread if each.may_supply(kind, namespace, name)), None)

@@ -35,7 +35,7 @@ class Unread:
     - ``reason``, ``fix``: why it was not read, and what the user can do about it.
     - ``place``: where it is defined.
     - ``namespace``: where it installs its objects, or "" if that is unknown.
-    - ``is_invalid``: it is one document that a cluster rejects, and not a release or a file.
+    - ``is_invalid``: it holds no other object than its title names, as an invalid document does.
     - ``digest``: changes whenever its definition does.
     - ``message``: for bad input, the whole error message.
     """
@@ -64,6 +64,19 @@ class Unread:
         """Return the record of an object that a cluster rejects."""
         found = cls.of_error(document.place.file, error, document.text)
         return evolve(found, title=document.title, namespace=document.namespace, is_invalid=True)
+
+    @property
+    def noun(self) -> str:
+        """What a summary counts it as."""
+        nouns = ("file", "unused file", "path", "variable")
+        named = (each for each in nouns if self.title.startswith(f"{each} "))
+        return next(named, "object" if self.is_invalid else "release")
+
+    def describe(self) -> str:
+        """Return its location, its title unless that repeats the file, and the reason."""
+        if self.title.endswith(f" {self.place.file}"):
+            return f"{self.place.file}: {self.reason}"
+        return f"{self.place.file}:{self.place.line}: {self.title}: {self.reason}"
 
     def may_supply(self, kind: str, namespace: str, name: str = "") -> bool:
         """Return whether it may contain such an object. Cluster-scoped ones have no namespace."""

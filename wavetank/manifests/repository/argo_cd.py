@@ -58,7 +58,8 @@ def _render_source(draft: Draft, owner: Document, source: Document) -> list[Docu
             merged = merge_values(source.item.plain(), space.settings(path).item.plain())
             source = Document.of(merged, source.place)
     if source.item.plain().get("plugin") is not None:
-        draft.inputs += map(space.tree.read, space.files_below(folder))
+        for path in space.files_below(folder):
+            draft.take(path)
         draft.require_included(folder)
         raise NotRendered("it needs an Argo CD plugin", RENDER_FIX, Obstacle.UNAVAILABLE)
     if not source.get("directory", {}):

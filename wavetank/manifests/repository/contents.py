@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 
 from attrs import evolve, frozen
 
 from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.located_yaml import ReaderWarning
 from wavetank.manifests.read import Manifests, read_documents
 from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.support.errors import BadInput
 
 PLACEHOLDER = re.compile(
     r"\$[{(]?[A-Za-z_]|\{\{|#\{|<[\w #:/.-]+>|__[A-Z]\w*__|%\w+%|ENC\[|[.-]invalid\b"
@@ -19,6 +22,8 @@ PLACEHOLDER = re.compile(
     r"|^[A-Z]+(_[A-Z0-9]+)+$"
 )
 """Marks a value that a script or a tool replaces before the manifest is applied."""
+
+WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob", "Rollout.argoproj.io")
 
 VALUES_FIX = "if the chart needs values, pass --values CHART=FILE"
 RENDER_FIX = "render it into a file, and --exclude its source"
@@ -36,6 +41,7 @@ class Release:
     - ``cluster``: its destination, unless that is the cluster of whatever deploys it.
     - ``is_literal``: the user named these files, so no placeholder in them is excused.
     - ``may_lack_values``: it comes from a chart whose real values are not all known.
+    - ``may_be_patches``: these are files below a kustomization that does not list them.
     """
 
     name: str
@@ -46,6 +52,7 @@ class Release:
     cluster: str = ""
     is_literal: bool = False
     may_lack_values: bool = False
+    may_be_patches: bool = False
 
     @cached_property
     def digest(self) -> str:
@@ -70,6 +77,12 @@ class Release:
             return evolve(invalid, obstacle=Obstacle.UNAVAILABLE, fix=fix)
         if self.may_lack_values and node and any(map(_LACKS_A_PART.search, values)):
             return evolve(invalid, obstacle=Obstacle.FAILED, fix=VALUES_FIX)
+        if self.may_be_patches:
+            fix = "if it is a patch, list it in a kustomization; else correct it, or --exclude it"
+            return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
+        if self.tool and "feature gate" in invalid.reason:
+            fix = "if your cluster has the gate on, pass --feature-gates NAME=true"
+            return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
         return invalid
 
 
@@ -89,6 +102,15 @@ class Environment:
         """Changes with the content of any of its releases."""
         return digest_of(*sorted(each.digest for each in self.releases))
 
+    @cached_property
+    def _owners(self) -> dict[str, Release]:
+        return {document.title: each for each in self.releases for document in each.documents}
+
+    def judge(self, invalid: Unread) -> Unread:
+        """Return an invalid document as its release judges it."""
+        owner = self._owners.get(invalid.title)
+        return owner.judge(invalid) if owner else invalid
+
     def manifests(self) -> Manifests:
         """Decode its objects. Invalid ones are listed in ``unread``.
 
@@ -102,15 +124,19 @@ class Environment:
             if owners[document.key] is each or not document.get("metadata.name")
         ]
         found = read_documents(documents, keep_going=True)
-        by_title = {each.title: owners[each.key] for each in documents}
-        invalid = (by_title[each.title].judge(each) for each in found.unread)
+        invalid = map(self.judge, found.unread)
+        near = [document for each in self.neighbours for document in each.documents]
+        elsewhere = {each.title: each.place for each in near}
+        hosts = [each.place for each in near if each.kind in WORKLOAD_KINDS]
+        if hosts and not any(each.kind in WORKLOAD_KINDS for each in documents):
+            elsewhere[""] = hosts[0]  # it only adds to another environment
         written = dict.fromkeys(warning for each in self.releases for warning in each.warnings)
         return evolve(
             found,
             files=len({each.place.file for each in documents}),
             warnings=(*written, *found.warnings),
             unread=(*_unread_of(self.releases), *invalid),
-            elsewhere={d.title: d.place for each in self.neighbours for d in each.documents},
+            elsewhere=elsewhere,
         )
 
 
@@ -125,6 +151,25 @@ class Repository:
     def unread(self) -> tuple[Unread, ...]:
         """All that was not rendered or parsed."""
         return _unread_of(release for each in self.environments for release in each.releases)
+
+    def require_manifests(self, paths: Sequence[str]) -> None:
+        """Raise ``BadInput`` if the input holds no manifest, not even an unread one."""
+        if self.environments:
+            return
+        names = ", ".join("standard input" if path == "-" else path for path in paths)
+        if not self.passed_over and all(map(os.path.isdir, paths)):
+            raise BadInput(f"{names}: no manifests in this directory ({', '.join(SUFFIXES)})")
+        reason = next(iter(self.passed_over), "the input contains only comments or whitespace")
+        raise BadInput(f"{names}: no manifests: {reason}")
+
+    def require_one_environment(self, paths: Sequence[str], otherwise: str) -> None:
+        """Raise ``BadInput`` if the input describes more than one cluster."""
+        if (count := len(self.environments)) > 1:
+            names = ", ".join(each.name for each in self.environments[:5]) + ", ..." * (count > 5)
+            raise BadInput(
+                f"{', '.join(paths)}: the input has {count} environments ({names}); pass the "
+                f"directories of one, or {otherwise}"
+            )
 
 
 def _unread_of(releases: Iterable[Release]) -> tuple[Unread, ...]:

@@ -123,11 +123,11 @@ class _Survey:
 
     def _includes(self, path: str) -> bool:
         if is_excluded := self.space.excludes(path):
-            self._leave_out(os.path.normpath(path), "it is excluded")
+            self._leave_out(os.path.normpath(path), "it is excluded", "path")
         return not is_excluded
 
-    def _leave_out(self, path: str, reason: str) -> None:
-        found = Unread(f"path {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
+    def _leave_out(self, path: str, reason: str, noun: str = "unused file") -> None:
+        found = Unread(f"{noun} {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
         self.unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
 
     def _is_top(self, folder: str) -> bool:
@@ -299,9 +299,11 @@ class _Survey:
         parts = [Root(each.name, (each,)) for each in read if each.documents or each.unread]
         common = [a for a in parts if not any(a is not b and a.conflicts_with(b) for b in parts)]
         groups = separate_alternatives([each for each in parts if each not in common])
+        is_in_build = any(Path(folder).is_relative_to(Path(k).parent) for k in self.kustomizations)
         roots = []
         for group in groups or ([[]] if parts else []):
             path = group[0].path if group else folder
             release = join_files(f"directory {path}", [r.releases[0] for r in (*group, *common)])
+            release = evolve(release, may_be_patches=is_in_build)
             roots.append(Root(path, (release,), self._is_aside(folder)))
         return roots

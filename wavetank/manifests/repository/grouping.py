@@ -14,10 +14,9 @@ from functools import cached_property
 from attrs import evolve, frozen
 
 from wavetank.manifests.documents import Document
-from wavetank.manifests.repository.contents import Environment, Release
+from wavetank.manifests.repository.contents import WORKLOAD_KINDS, Environment, Release
 
 _SHARED_KINDS = ("Namespace", "CustomResourceDefinition")
-_WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 
 
 @frozen(eq=False)
@@ -43,13 +42,21 @@ class Root:
         return {each.namespace for each in self.objects.values() if each.is_built_in} - {""}
 
     @cached_property
-    def _deployed(self) -> set[str]:
-        return {each.name for each in self.releases[1:] if each.tool}
+    def origins(self) -> set[object]:
+        """The releases that it deploys, and where its own workloads are written."""
+        own = (each for each in self.releases[0].documents if each.kind in WORKLOAD_KINDS)
+        deployed = (each.name for each in self.releases[1:] if each.tool)
+        return {*deployed, *((each.place.file, each.kind, each.name) for each in own)}
+
+    def is_replaced_by(self, other: Root) -> bool:
+        """Return whether a conflicting root is an alternative to it, and not just an add-on."""
+        shared = len(self.objects.keys() & other.objects.keys())
+        return bool(self.origins & other.origins) or 3 * shared >= len(self.objects)
 
     def conflicts_with(self, other: Root) -> bool:
         """Return whether both define one workload or release, or another object differently."""
-        return bool(self._deployed & other._deployed) or any(
-            key[0] in _WORKLOAD_KINDS or self.objects[key].text != other.objects[key].text
+        return bool(self.origins & other.origins) or any(
+            key[0] in WORKLOAD_KINDS or self.objects[key].text != other.objects[key].text
             for key in self.objects.keys() & other.objects.keys()
         )
 
@@ -73,7 +80,7 @@ def _by_cluster(root: Root) -> Iterator[Root]:
     for cluster in dict.fromkeys(each.cluster for each in root.releases):
         groups: list[tuple[dict[object, str], list[Release]]] = []
         for release in (each for each in root.releases if each.cluster == cluster):
-            own = {d.key: d.text for d in release.documents if d.kind in _WORKLOAD_KINDS}
+            own = {d.key: d.text for d in release.documents if d.kind in WORKLOAD_KINDS}
             if release is root.releases[0]:  # a bootstrap is replaced by what it deploys
                 own = {}
             fits = (g for g in groups if all(g[0].get(k, text) == text for k, text in own.items()))
@@ -104,12 +111,12 @@ def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
     groups += [[each] for each in roots if each.is_separate]
     environments = []
     for group in filter(None, groups):
-        excluded = set(group).union(*(rivals[each] for each in group))
-        named = [each.path for each in group if rivals[each]] or [each.path for each in group]
+        excluded = {*group, *(r for each in group for r in rivals[each] if r.is_replaced_by(each))}
+        named = max([r for r in group if rivals[r]] or group, key=lambda each: len(each.objects))
         own = tuple(release for each in group for release in each.releases)
         near = tuple(release for each in roots if each not in excluded for release in each.releases)
         if any(each.documents or each.unread for each in own):
-            environments.append(Environment(os.path.normpath(named[0]), own, near))
+            environments.append(Environment(os.path.normpath(named.path), own, near))
     return tuple(environments)
 
 

@@ -129,7 +129,7 @@ class Renderer:
         tool = command[0]
         if (program := shutil.which(tool)) is None:
             raise NotRendered(f"{tool} is not on the PATH", f"install {tool}", Obstacle.UNAVAILABLE)
-        env = {**os.environ, "KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0"}
+        env = {"GOGC": "400", **os.environ, "KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0"}
         for name in ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"):  # set in a Git hook
             env.pop(name, None)
         if not self.options.download:

@@ -1,0 +1,218 @@
+"""Checks each environment of a repository, and merges the results into one."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Sequence
+
+from attrs import evolve
+
+from wavetank.checks.acceptance import accept_findings, annotated_acceptances
+from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.locations import object_index
+from wavetank.checks.neighbourhood import neighbourhoods_of
+from wavetank.checks.routine_operations import OperationsResult
+from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests, why_not_simulated
+from wavetank.checks.upgrade.plan import plan_upgrade, with_surroundings
+from wavetank.checks.upgrade.releases import plan_releases
+from wavetank.invariants.plurals import format_count
+from wavetank.inventory.kinds import describe_unchecked_input
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.documents import digest_of
+from wavetank.manifests.located_yaml import LocatedError
+from wavetank.manifests.ordering import in_canonical_order
+from wavetank.manifests.repository import Environment, Renderer, read_repository
+from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.support.deadlines import time_limit
+from wavetank.support.errors import BadInput
+
+MAX_NAMED_ENVIRONMENTS = 3
+
+
+def prepare(environment: Environment) -> Manifests:
+    """Return the input of ``check_manifests``. What an adapter rejects is listed in ``unread``."""
+    manifests = environment.manifests()
+    while True:
+        try:
+            return in_canonical_order(with_stand_ins(manifests))
+        except LocatedError as error:
+            at = error.place.file, error.place.document, error.place.release
+            resources = manifests.resources
+            here = [r for r in resources if (r.place.file, r.place.document, r.place.release) == at]
+            if not here:
+                raise
+            bad = next((each for each in here if each.place.object == error.place.object), here[0])
+            found = Unread.of_error(bad.place.file, error, bad.data)
+            found = evolve(found, title=bad.title, namespace=bad.namespace, is_invalid=True)
+            kept = tuple(each for each in resources if each is not bad)
+            unread = (*manifests.unread, environment.judge(found))
+            manifests = evolve(manifests, resources=kept, unread=unread)
+
+
+def check_environments(
+    options: CheckOptions,
+    renderer: Renderer,
+    upgrade_from: Sequence[str],
+    apply_with: str,
+    keep_going: bool,
+) -> CheckResult:
+    """Read and check the input, as ``runner.check`` describes. Raises ``BadInput``."""
+    with time_limit(options.limit.seconds) as reading:
+        repository = read_repository(options.paths, renderer)
+        repository.require_manifests(options.paths)
+        if upgrade_from:
+            repository.require_one_environment(options.paths, "use --base in place of --from")
+        prepared = []
+        for environment in repository.environments:
+            renderer.on_progress(f"validating {environment.name}")
+            manifests = prepare(environment)
+            prepared.append(
+                (environment.name, evolve(manifests, passed_over=repository.passed_over))
+            )
+        for each in () if keep_going else (e for _, found in prepared for e in found.unread):
+            if each.obstacle is Obstacle.INVALID:
+                raise BadInput(each.message)
+        name, manifests = prepared[0]
+        upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
+    if reading.passed:
+        why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
+        return options.empty_result(why)
+    if upgrade is None or any(each.obstacle is Obstacle.INVALID for each in manifests.unread):
+        return _check_each(prepared, options, renderer)  # an invalid object would seem deleted
+    releases = list(plan_releases(upgrade.old, manifests, apply_with))
+    checked = check_manifests(with_surroundings(upgrade), options, upgrades=releases)
+    return _undecided_if_empty(evolve(checked, upgrade=upgrade.summary, environments=(name,)))
+
+
+def _check_each(
+    prepared: Sequence[tuple[str, Manifests]], options: CheckOptions, renderer: Renderer
+) -> CheckResult:
+    results: list[tuple[str, CheckResult]] = []
+    simulated: set[str] = set()
+    for number, (name, manifests) in enumerate(prepared):
+        own, focus, result = options, None, options.empty_result()
+        if len(prepared) > 1:
+            renderer.on_progress(f"checking {name} ({number + 1} of {len(prepared)})")
+            focus = None if options.is_custom else _not_yet_simulated(manifests, simulated)
+            if (seconds := options.limit.seconds) is not None:  # an equal share of the rest
+                share = (options.ends - time.monotonic()) / (len(prepared) - number)
+                own = evolve(options, began=time.monotonic() + share - seconds)
+        if number and (time.monotonic() > options.ends or results[-1][1].result.interrupted):
+            why = "it was not checked before the time limit or the interrupt"
+            stopped = evolve(result.result, interrupted=results[-1][1].result.interrupted)
+            empty = Manifests((), unread=manifests.unread)
+            result = evolve(result, manifests=empty, not_hunted=why, result=stopped)
+        elif manifests.objects or manifests.resources:
+            result = check_manifests(manifests, own, focus=focus)
+        else:
+            result = evolve(result, manifests=manifests)
+        results.append((name, result))
+    return _undecided_if_empty(merge_results(results))
+
+
+def _undecided_if_empty(checked: CheckResult) -> CheckResult:
+    if checked.workloads or checked.is_undecided or not checked.manifests.unread:
+        return checked
+    return evolve(checked, not_hunted="no workload was checked: what was read contains none")
+
+
+def _not_yet_simulated(manifests: Manifests, simulated: set[str]) -> set[str] | None:
+    """Return the objects that differ, with what they need, from those of earlier environments.
+
+    None stands for all. Their digests are added to ``simulated``.
+    """
+    if manifests.of_kind("Node"):
+        return None
+    around = neighbourhoods_of(manifests).around
+    objects = [obj for obj in manifests.objects if obj.kind != "CustomResourceDefinition"]
+    own = {kind_and_key_of(obj): digest_of(obj) for obj in objects}
+    whole = {name: digest_of(*map(own.get, sorted(around([name])))) for name in own}
+    new = {name for name, digest in whole.items() if digest not in simulated}
+    simulated.update(whole.values())
+    return None if len(new) == len(own) else new
+
+
+def merge_results(results: Sequence[tuple[str, CheckResult]]) -> CheckResult:
+    """Merge the results of environments, by name. A finding that several share appears once.
+
+    Their ``wavetank.dev/accept`` annotations are applied here, each in its own environment.
+    """
+    if len(results) == 1:
+        return evolve(results[0][1], environments=(results[0][0],))
+    results = [(n, accept_findings(r, [*annotated_acceptances(r.manifests)])) for n, r in results]
+    parts = [each for _, each in results]
+    main = max(parts, key=lambda each: (each.result.episodes > 0, each.workloads))
+    manifests = _merge_manifests([each.manifests for each in parts])
+    with_content = [(n, r) for n, r in results if not describe_unchecked_input(r.manifests)]
+    gaps = [f"{name}: {each.not_hunted}" for name, each in with_content if each.not_hunted]
+    if describe_unchecked_input(manifests):
+        gaps.append(why_not_simulated(manifests))
+    hunts, days = [each.result for each in parts], [each.days for each in parts]
+    return evolve(
+        main,
+        manifests=manifests,
+        causes=_merge_findings([(name, each, each.causes) for name, each in results]),
+        accepted=_merge_findings([(name, each, each.accepted) for name, each in results]),
+        result=evolve(
+            main.result,
+            episodes=sum(each.episodes for each in hunts),
+            steps=sum(each.steps for each in hunts),
+            seconds=sum(each.seconds for each in hunts),
+            traces=tuple(trace for each in hunts for trace in each.traces),
+            interrupted=any(each.interrupted for each in hunts),
+        ),
+        unseen=tuple(dict.fromkeys(kind for each in parts for kind in each.unseen)),
+        not_hunted="; ".join(gaps),
+        days=OperationsResult(
+            tuple(outcome for each in days for outcome in each.outcomes),
+            tuple(plan for each in days for plan in each.tried),
+            sum(each.possible for each in days),
+            any(each.is_at_rest for each in days),
+            all(each.is_whole for each in days),
+            sum(each.parts for each in days),
+        ),
+        upgrade="; ".join(f"{name}: {each.upgrade}" for name, each in results if each.upgrade),
+        environments=tuple(name for name, each in results if each.manifests.objects),
+        workloads=sum(each.workloads for each in parts),
+    )
+
+
+def _merge_findings(
+    results: Sequence[tuple[str, CheckResult, Sequence[ManifestFinding]]],
+) -> tuple[ManifestFinding, ...]:
+    found: dict[object, tuple[ManifestFinding, dict[str, None]]] = {}
+    for name, checked, findings in results:
+        for each in findings:
+            place = object_index(checked.manifests).locate(each)
+            key = each.identities, each.weight, each.story[:1], place and (place.file, place.line)
+            found.setdefault(key, (evolve(each, place=place), {}))[1][name] = None
+    merged = []
+    for finding, names in found.values():
+        named, more = list(names)[:MAX_NAMED_ENVIRONMENTS], len(names) - MAX_NAMED_ENVIRONMENTS
+        line = f"found in {', '.join(named)}" + f" and {format_count(more, 'other')}" * (more > 0)
+        merged.append(evolve(finding, story=(*finding.story, line)))
+    return tuple(sorted(merged, key=lambda each: each.weight.rank))
+
+
+def _merge_manifests(parts: Sequence[Manifests]) -> Manifests:
+    """Return one version of each object, by which reports name and locate things."""
+    entries = {
+        kind_and_key_of(obj): (obj, place)
+        for each in parts
+        for obj, place in zip(each.objects, each.places, strict=True)
+    }
+    unread = {(u.title, u.reason, u.place.file, u.obstacle): u for e in parts for u in e.unread}
+    return Manifests(
+        tuple(obj for obj, _ in entries.values()),
+        tuple(place for _, place in entries.values()),
+        dict(sum((Counter(each.skipped) for each in parts), Counter[str]())),
+        dict(sum((Counter(each.ignored) for each in parts), Counter[str]())),
+        len({place.file for each in parts for place in each.places}),
+        tuple(dict.fromkeys(line for each in parts for line in each.passed_over)),
+        resources=tuple({r.title: r for each in parts for r in each.resources}.values()),
+        stand_ins=tuple({s.title: s for each in parts for s in each.stand_ins}.values()),
+        unread=tuple(unread.values()),
+    )

@@ -1,0 +1,56 @@
+"""Says what a check covered: the workloads that it read, and the input that it did not."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Any
+
+from wavetank.checks.runner import CheckResult
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests.unmodelled_kinds import find_pod_field
+from wavetank.manifests.unread import Obstacle, Unread
+
+
+def count_unread(unread: Iterable[Unread]) -> str:
+    """Return numbers such as ``2 releases and 1 file``, or ""."""
+    nouns = Counter(noun for noun, _ in dict.fromkeys((each.noun, each.title) for each in unread))
+    return " and ".join(format_count(number, noun) for noun, number in nouns.most_common())
+
+
+def format_scope(checked: CheckResult) -> str:
+    """Return the part of the summary that counts what was checked, skipped and excluded."""
+    manifests, environments = checked.manifests, len(checked.environments)
+    within = f" in {environments:,} environments" * (environments > 1)
+    parts = [f"checked {format_count(checked.workloads, 'workload')}{within}"]
+    excluded = [each for each in manifests.unread if each.obstacle is Obstacle.EXCLUDED]
+    for verb, unread in (("skipped", checked.skipped), ("left out", excluded)):
+        parts += [f"{verb} {count_unread(unread)}"] if unread else []
+    if operated := _operated(checked):
+        parts.append(f"not the pods of {format_count(len(operated), 'custom resource')}")
+    return ", ".join(parts)
+
+
+def _operated(checked: CheckResult) -> list[str]:
+    written = (each for each in checked.manifests.resources if not each.get("metadata.uid"))
+    return [each.title for each in written if find_pod_field(each)]
+
+
+def encode_scope(checked: CheckResult) -> dict[str, Any]:
+    """Return the same as JSON data, with each part that was not read."""
+    return {
+        "workloads": checked.workloads,
+        "environments": list(checked.environments),
+        "pods_not_simulated": _operated(checked),
+        "unread": [
+            {
+                "name": each.title,
+                "status": each.obstacle.value,
+                "reason": each.reason,
+                "fix": each.fix,
+                "file": each.place.file,
+                "line": each.place.line,
+            }
+            for each in checked.manifests.unread
+        ],
+    }
