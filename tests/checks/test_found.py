@@ -242,7 +242,7 @@ def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp
     assert "100,000 pods of Deployment web need to run at once" in told
     assert (
         told.splitlines()[-1]
-        == "undecided, the check is incomplete; checked 0 workloads; nothing was simulated, seed 0"
+        == "undecided, the check is incomplete; checked 1 workload; nothing was simulated, seed 0"
     )
 
 
