@@ -115,6 +115,22 @@ def _namespace(old: Status, new: Status, obj: Any) -> Causes:
         yield Cause("status.Phase", INVALID, f"expected {expected}, as deletionTimestamp says")
 
 
+def _resource_claim(old: Status, new: Status, obj: Any) -> Causes:
+    consumers, path = new.get("reservedFor") or (), "status.reservedFor"
+    uids = [each.get("uid") for each in consumers]
+    for at, uid in enumerate(uids):
+        if uid in uids[:at]:
+            yield Cause(f"{path}[{at}]", DUPLICATE, f"the claim is already reserved for {uid}")
+    is_growing = any(each not in (old.get("reservedFor") or ()) for each in consumers)
+    was, now = old.get("allocation"), new.get("allocation")
+    if consumers and now is None:
+        yield Cause(path, FORBIDDEN, "a claim that is not allocated cannot be reserved")
+    elif is_growing and obj.metadata.deletion_timestamp is not None:
+        yield Cause(path, FORBIDDEN, "a claim that is being deleted gets no new consumers")
+    if None not in (was, now) and was != now:
+        yield Cause("status.allocation", INVALID, "field is immutable")
+
+
 _RULES: Mapping[str, Callable[[Status, Status, Any], Causes]] = {
     "DaemonSet": _counted,
     "Deployment": _observed,
@@ -127,6 +143,7 @@ _RULES: Mapping[str, Callable[[Status, Status, Any], Causes]] = {
     "Pod": _pod,
     "ReplicaSet": _observed,
     "ReplicationController": _observed,
+    "ResourceClaim": _resource_claim,
     "ResourceQuota": _sized,
     "Service": _balanced,
     "StatefulSet": _stateful_set,
