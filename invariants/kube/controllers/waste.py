@@ -45,6 +45,7 @@ REACTIVE_CONTROLLERS = frozenset(
         "persistentvolume-binder",
         "persistentvolume-binder-controller",
         "replicaset-controller",
+        "resourceclaim-controller",
         "resourcequota-controller",
         "scheduler",
         "serviceaccount-controller",
