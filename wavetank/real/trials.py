@@ -13,12 +13,14 @@ from attrs import evolve, frozen
 
 from wavetank.generation.clusters import Cluster, build_cluster, mutate_cluster, random_cluster
 from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.clock import due_in
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.resource_claims import RESOURCE_CLAIMS
 from wavetank.model.world import Model
 from wavetank.real.cluster import completed_config, replaceable_components
+from wavetank.real.disturbances import with_disturbance
 from wavetank.real.player import RealPlayer
 from wavetank.real.programs import PROGRAMS
 from wavetank.real.recovery import recover, require_decided
@@ -65,6 +67,9 @@ CLAIM_SITES = (
     *(f"resourceclaim-controller:{each}" for each in ("Create:*", "Patch:Pod", "Update*", "*")),
 )
 """Where new trials disturb the allocation of devices. The model sends only the first of these."""
+
+PHRASES_AND_FAULTS = ((0, 1), (0, 2), (1, 1), (1, 2), (2, 1), (2, 0), (3, 0))
+"""How many of the model's phrases a new trial adds, and how many faults of a real component."""
 
 
 @frozen
@@ -156,7 +161,8 @@ def new_trial(
     for command in prefix[:cut]:
         author.play(command)
     writer = PhraseWriter(author, random, Counter())
-    for _ in range(random.choice((1, 2, 2, 3))):
+    phrases, faults = random.choice(PHRASES_AND_FAULTS)
+    for _ in range(phrases if prefix is parent.script else max(phrases, 2)):
         writer.play_phrase()
     written = author.script[cut:]
     if RESOURCE_CLAIMS.name in cluster.config.extra_controllers:
@@ -167,13 +173,24 @@ def new_trial(
     trial = trial_of(model, Scenario(cluster.recipe, script))
     if trial is None:
         return None
+    for _ in range(faults):
+        script = _disturbed(script, author.run.world, trial.components[:2], random)
     others = random.sample(replaceable_components(model, cluster.config), 1)
     return evolve(
         trial,
+        scenario=Scenario(cluster.recipe, script),
         components=tuple(dict.fromkeys((*trial.components, *others[: random.random() < 0.3]))),
         phase=random.choice((PHASE, PHASE, 0.0, 0.9)),
         in_bursts=random.random() < 0.4,
     )
+
+
+def _disturbed(
+    script: Sequence[str], plane: ControlPlane, components: Sequence[str], random: Random
+) -> tuple[str, ...]:
+    process = random.choice([each for each in plane.names if component_of(each) in components])
+    streams = sorted(name for name, informers in plane.informers.items() if process in informers)
+    return with_disturbance(script, process, streams, random)
 
 
 def new_trial_in(

@@ -1,0 +1,47 @@
+"""Adds a fault to a script that is aimed at one of its real components.
+
+The model's phrases disturb any process, and only at requests that the model sends.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from random import Random
+
+_REQUEST_FAULTS = (("refuse_write",), ("lose_answer",), ("send", "crash"))
+_REQUEST_DELAYS = ("delay", "slow_answer")
+
+
+def with_disturbance(
+    script: Sequence[str], process: str, streams: Sequence[str], random: Random
+) -> tuple[str, ...]:
+    """Return the script with one more fault of a process, whose informers watch ``streams``.
+
+    It begins and ends at commands in which the cluster works, so it separates no ``at`` from the
+    command for its request.
+    """
+    script = (*script, "settle")
+    places = [at for at, each in enumerate(script) if each.split()[0] in ("settle", "wait", "jump")]
+    first = random.choice(places[:-1] or places)
+    last = random.choice([at for at in places if at >= first][:4])
+    before, during, after = script[:first], script[first : last + 1], script[last + 1 :]
+    begin, end = random.choice(_faults(process, streams, random))
+    return (*before, *begin, *during, *end, *after)
+
+
+def _faults(
+    process: str, streams: Sequence[str], random: Random
+) -> list[tuple[Sequence[str], Sequence[str]]]:
+    """Return the commands that begin and end one fault of each kind."""
+    at = f"at {process}:* {random.choice((1, 1, 2, 2, 3, 4))}"
+    failed = at, *random.choice(_REQUEST_FAULTS)
+    faults: list[tuple[Sequence[str], Sequence[str]]] = [
+        (failed, ()),
+        ((at, random.choice(_REQUEST_DELAYS)), ("release", "settle")),
+        ((f"crash {process}", f"hold {process}"), (f"release {process}", "settle")),
+    ]
+    if streams:
+        watch = f"{process}/{random.choice(streams)}"
+        hold, end = f"hold {watch}", (f"release {watch}", "settle")
+        faults += [((hold,), end), ((f"break_watch {watch}", hold), end), ((hold, *failed), end)]
+    return faults
