@@ -3,6 +3,10 @@
 The check reads code, not runs. It follows every global, closure and default that a declaration's
 functions refer to, so it also covers branches that rarely run, and it costs nothing per step. It
 knows an attribute by its name alone, so one that is computed at run time escapes it.
+
+A guarantee may excuse a stale read by what an observer of the network knows
+(``kube/oracle/public_facts.py``); an excuse that needs more makes it a reference check. In Raft,
+the state of the paper is public, and etcd's progress tracking and timers are not.
 """
 
 from __future__ import annotations

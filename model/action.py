@@ -1,6 +1,8 @@
 """Base classes of all actions (inputs to a model) and observations (its visible outputs).
 
 This module is independent of any model; ``world.py`` defines how they are used.
+
+Observations have no effect: nothing in the model happens because something was observed.
 """
 
 from __future__ import annotations

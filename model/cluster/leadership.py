@@ -4,6 +4,9 @@ Each process records whether it may work (``client/candidacy.py``) and runs the 
 (``client/leader_election.py``). A leader that fails to renew its lease in time exits at the
 deadline and drops its work in progress, like a real one, which has a separate timer for that
 deadline. A leader that keeps working past the deadline is the fault :class:`MissDeadline`.
+
+A process thus decides for itself whether it leads, and can disagree with the Lease (K1). With
+elections, at most ten seconds pass in one step (``clock.py``).
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 The initial objects are created through the API server like any others, so a rejected object is an
 error. Every process has listed the streams that it watches, but has not reconciled anything.
+
+Optional informers (``Controller.may_watch``) exist only where they matter, because each adds lag
+and faults to explore.
 """
 
 from __future__ import annotations

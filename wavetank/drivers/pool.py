@@ -3,6 +3,8 @@
 Coverage targets are the ``sometimes`` invariants: rare states that lead to rarer ones. States are
 immutable, so resuming is free. That includes a state in the middle of a schedule, for example
 between two writes of a controller that has caught up.
+
+A target is drawn with the inverse square of how often it was reached as its weight.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The scenario search as a part of a ``kube`` hunt: first the shipped seeds, then new scenarios."""
+"""The scenario search as a part of a ``kube`` hunt: first the shipped seeds, then new scenarios.
+
+The seeds follow a short opening walk. Scenarios take about three quarters of the CPU time, and
+random walks get a tenth of the steps.
+"""
 
 from __future__ import annotations
 

@@ -11,6 +11,9 @@
 
 While a ghost variable that an invariant reads keeps changing, a repeated shape decides nothing
 before the bound.
+
+An invariant may return a value that must stay the same, such as the leader. Otherwise a leadership
+that moves forever (R13) would pass.
 """
 
 from __future__ import annotations

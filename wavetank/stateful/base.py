@@ -1,4 +1,8 @@
-"""The machine that all models share: its options, its built-in rules and its helpers."""
+"""The machine that all models share: its options, its built-in rules and its helpers.
+
+``machine_for`` and ``--driver machine`` use it too. It has a few coarse rules, so that a user's own
+rules are drawn often.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""View definitions: each model's :class:`Scene`, used for terminal and HTML reports."""
+"""View definitions: each model's :class:`Scene`, used for terminal and HTML reports.
+
+Views are values, so the terminal and the HTML page render the same lanes, cards and arrows.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """Decider chain: runs the deciders, cheapest first, and minimises the reasons of a refutation.
 
 Each decider returns a plan, a refutation, or None if it cannot decide.
+
+Counting comes before the solver, because z3 alone stalls from about 50 tight nodes. The time limit
+is the only clock in ``invariants/``, and decides whether there is an answer, never which.
 """
 
 from __future__ import annotations

@@ -7,6 +7,10 @@ the observations.
 After every input the node's Ready is taken immediately and handled in the required order
 (``model/raft/ready.py``). Exactly its contents are written. Messages that promise nothing are sent
 at once, the others wait for the disk sync, and committed entries are queued for applying.
+
+Where the library leaves a choice, this follows etcdserver. Vote requests wait for the sync, even
+with asynchronous writes; bug W1 shows why. A snapshot that is sent contains the current applied
+state.
 """
 
 from __future__ import annotations
