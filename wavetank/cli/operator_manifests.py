@@ -46,7 +46,8 @@ def load_cluster(options: argparse.Namespace) -> KubeConfig:
         print_line(f"the operator runs as {manager.title}" if manager else "the operator's role:")
         account = user and "/".join(user.name.split(":")[2:])
         rbac = f"ServiceAccount {account}" if user else "not enforced; no role is bound to it"
-        print_taken(options, (*notes, f"RBAC: {rbac}"))
+        print_taken(options, [f"RBAC: {rbac}"])
+    print_taken(options, notes)
     return config
 
 

@@ -95,14 +95,13 @@ class ManifestModel:
 
 
 def load_manifest_model(
-    paths: Sequence[str], prepare: Callable[[Manifests], Manifests] | None = None
+    paths: Sequence[str], read: Callable[[Sequence[str]], Manifests] | None = None
 ) -> ManifestModel:
-    """Read manifests and build their configuration, after ``prepare`` has changed them.
+    """Read manifests and build their configuration. ``read`` replaces the reader.
 
     Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
     """
-    manifests = as_installed(read_manifests(paths))
-    manifests = manifests if prepare is None else prepare(manifests)
+    manifests = as_installed(read_manifests(paths)) if read is None else read(paths)
     config, made_up = build_kube_config(manifests)
     why = describe_excess_pods(manifests)
     if why:

@@ -168,11 +168,13 @@ def read_manifests(
     paths: Sequence[str],
     is_read: Callable[[str, str], bool] | None = None,
     excused: ErrorFilter | None = None,
+    *,
+    edit: Callable[[str, str], str] | None = None,
 ) -> Manifests:
     """Read all manifests in the given files and directories. ``-`` is standard input.
 
     ``is_read`` is called first with each name and text, and returns True if it has handled that
-    text. Raises ``BadInput`` for the first error.
+    text. ``edit`` returns the text to read instead. Raises ``BadInput`` for the first error.
     """
     texts: list[tuple[str, str]] = []
     passed_over: list[str] = []
@@ -184,7 +186,7 @@ def read_manifests(
                 continue
             reason = _skip_reason(text, name) if resolve_bundled(Path(path)).is_dir() else None
             if reason is None:
-                texts.append((name, text))
+                texts.append((name, edit(name, text) if edit else text))
             else:
                 passed_over.append(f"{name}: {reason}")
     advice = render_hint(paths)

@@ -9,6 +9,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.inventory.installation import as_installed
 from wavetank.manifests import Manifests
 from wavetank.model.api.access import service_account_user
 from wavetank.model.api.config import Secret
@@ -19,6 +20,7 @@ from wavetank.model.apiserver.rbac import Access, Policy
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.operators.manager import MANAGER_ANNOTATION, WORKLOAD_KINDS, Manager, find_manager
+from wavetank.operators.samples import read_with_samples
 from wavetank.serve.cluster import load_cluster_config
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.namespaces import current_namespace
@@ -36,7 +38,8 @@ def load_operator_cluster(
     """
     secrets: dict[str, Secret] = {}
 
-    def prepare(manifests: Manifests) -> Manifests:
+    def read(paths: Sequence[str]) -> Manifests:
+        manifests = as_installed(read_with_samples(paths, tell))
         if deployment is not None:
             manifests = evolve(manifests, objects=_with_choice(manifests.objects, deployment))
         if (manager := find_manager(manifests.objects)) is None:
@@ -49,7 +52,7 @@ def load_operator_cluster(
             return evolve(manifests, objects=moved)
         return manifests
 
-    config = load_cluster_config(paths, feature_gates, prepare)
+    config = load_cluster_config(paths, feature_gates, read)
     objects = [
         evolve(each, data=secrets.pop(key_of(each)).data)
         if isinstance(each, Secret) and key_of(each) in secrets

@@ -71,14 +71,14 @@ def empty_cluster() -> KubeConfig:
 def load_cluster_config(
     paths: Sequence[str],
     feature_gates: str = "",
-    prepare: Callable[[Any], Any] | None = None,
+    read: Callable[[Sequence[str]], Any] | None = None,
     *,
     as_is: bool = False,
 ) -> KubeConfig:
     """Load a complete cluster from manifests, or an empty one if there are none.
 
-    ``feature_gates`` is a list such as ``A=true,B=false``. ``prepare`` may change the manifests
-    that were read. Raises ``BadInput``.
+    ``feature_gates`` is a list such as ``A=true,B=false``. ``read`` replaces the reader of
+    manifests. Raises ``BadInput``.
     """
     settings, config = _gate_settings(feature_gates), KubeConfig(objects=())
     if paths:
@@ -86,7 +86,7 @@ def load_cluster_config(
         from wavetank.manifests import gated_fields
 
         with gated_fields.feature_gates(feature_gates) if settings else nullcontext():
-            config = load_manifest_world(paths, prepare).config
+            config = load_manifest_world(paths, read).config
     return with_namespaces(config) if as_is else complete_cluster(config, settings)
 
 
