@@ -43,7 +43,9 @@ def required_of(fresh: Entries, earlier: Sequence[Entries], found: Entries) -> E
 
     def is_exempt(name: str) -> bool:
         optional = (pattern for pattern, content in fresh if content == OPTIONAL)
-        has_history = kind_in(name) in RETAINED_KINDS or name == MOCK_STATE
+        has_history = kind_in(name) in RETAINED_KINDS
+        if name == MOCK_STATE:  # it may record history, so it counts only if no edit changed it
+            has_history = not any([name, each] in found for each in versions_of(name)[:1])
         return has_history or any(fnmatchcase(name, each) for each in optional)
 
     pairs, missing, extra = pair_up(

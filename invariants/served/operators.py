@@ -23,7 +23,7 @@ from wavetank.invariants.served.final_state import (
     object_name,
 )
 from wavetank.model.api.custom import CustomResource
-from wavetank.model.api.json_text import json_value
+from wavetank.model.api.json_text import json_text, json_value
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.objects import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
@@ -34,6 +34,14 @@ from wavetank.model.world import Action
 
 CreatedByUid = FrozenMap[str, str]
 """The kind and key of each object that the operator has created, by UID."""
+
+VOLUME_KINDS = ("PersistentVolumeClaim", "PersistentVolume")
+
+_RETENTION = re.compile(
+    r'(policy|deleted?|deletion)": ?"(retain|orphan|keep|abandon|halt)"'
+    r'|"(retain|orphan|preserve|keep(?!_?alive))\w*": ?true',
+    re.IGNORECASE,
+)
 
 
 def _no_created_objects(plane: ControlPlane) -> CreatedByUid:
@@ -68,6 +76,19 @@ def state_of_the_mocks(
 ) -> str:
     """The final state of the user's mocks as JSON, or "" if there are none."""
     return seen.state
+
+
+@ghost("served", start=lambda plane: False, sees=(ApiEvent,))
+def retention_was_requested(
+    was: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> bool:
+    """Whether a deleted custom resource had ``deletionPolicy: Retain``, or the like."""
+    if was or seen.verb != "deleted" or not isinstance(seen.obj, CustomResource):
+        return was
+    fields = seen.obj.spec.items() if isinstance(seen.obj.spec, Mapping) else ()
+    return bool(
+        _RETENTION.search(json_text({k: v for k, v in fields if isinstance(v, str | bool)}))
+    )
 
 
 def record_creation(made: CreatedByUid, seen: ApiEvent) -> CreatedByUid:
@@ -182,7 +203,7 @@ def _describe_differences(expected: dict[str, Any], found: dict[str, Any]) -> It
     "served",
     source="general rule: an operator cleans up the objects it created",
     sees=(LeftAlone,),
-    ghosts=(made_for_custom_resources,),
+    ghosts=(made_for_custom_resources, retention_was_requested),
 )
 def operator_leaves_no_orphaned_objects(
     before: ControlPlane,
@@ -190,12 +211,16 @@ def operator_leaves_no_orphaned_objects(
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
     made: CreatedByUid,
+    is_retained: bool = False,
 ) -> Iterator[str]:
     """After all custom resources are deleted, none of the objects that the operator created for
-    them remain.
+    them remain, except for volumes and their passwords.
     """
-    if not any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
-        for key in summarize_operator_objects(after, made):
+    if is_retained or any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
+        return
+    has_data = any(not is_deleting(each) for each in after.stored_objects(VOLUME_KINDS[0]))
+    for key in summarize_operator_objects(after, made):
+        if key.split()[0] not in VOLUME_KINDS and not (has_data and key.startswith("Secret ")):
             yield f"{key} has leaked: it still exists after all custom resources were deleted"
 
 

@@ -41,6 +41,9 @@ from wavetank.model.world import Action
 
 Names = frozenset[str]
 
+EMPTY_CLAIM_S = 20
+"""Seconds after its creation in which a claim is taken to be empty."""
+
 _PROTECTION_FIELD = re.compile("(delet|terminat).*protect|prevent.*(delet|destr)", re.IGNORECASE)
 
 
@@ -225,11 +228,30 @@ def claims_deleted_in_use(
     return FrozenMap({key: user for key in users if (user := _user_of_claim(after, key))})
 
 
+@ghost("served", start=_no_claims, sees=(ApiEvent,))
+def claims_since_the_last_request(
+    claims: FrozenMap[str, str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> FrozenMap[str, str]:
+    """The claims that are newer than any user request, so that none can have made them obsolete.
+
+    Each is "created", or "deleted" if the operator has deleted it when it could hold data.
+    """
+    if seen.by == USER:
+        return FrozenMap()
+    if seen.kind != "PersistentVolumeClaim":
+        return claims
+    if seen.key not in claims:
+        return claims.set(seen.key, "created") if seen.verb == "created" else claims
+    has_data = after.clock - seen.obj.metadata.creation_timestamp >= EMPTY_CLAIM_S
+    is_lost = has_data and seen.by == OPERATOR and _is_first_deletion(seen)
+    return claims.set(seen.key, "deleted") if is_lost else claims
+
+
 @transition(
     "served",
     source="general rule: an operator does not lose data",
     sees=(LeftAlone,),
-    ghosts=(claims_deleted_in_use,),
+    ghosts=(claims_deleted_in_use, claims_since_the_last_request),
 )
 def operator_never_deletes_claim_in_use(
     before: ControlPlane,
@@ -237,6 +259,7 @@ def operator_never_deletes_claim_in_use(
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
     users: FrozenMap[str, str],
+    recent: FrozenMap[str, str],
 ) -> Iterator[str]:
     """An operator does not delete a PersistentVolumeClaim that a workload goes on using."""
     for key, user in users.items():
@@ -244,3 +267,9 @@ def operator_never_deletes_claim_in_use(
             f"the operator deleted PersistentVolumeClaim {key}, which {user} still needs; its "
             "data is lost once the pod stops"
         )
+    for key, state in recent.items():
+        if state == "deleted" and key not in users and (user := _user_of_claim(after, key)):
+            yield (
+                f"the operator deleted PersistentVolumeClaim {key}, although no user asked for "
+                f"that; {user} needs it, and its data is lost"
+            )

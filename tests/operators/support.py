@@ -11,12 +11,15 @@ pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")
 
 from wavetank.operators.hunt import OperatorHunt
+from wavetank.operators.installation import load_operator_cluster
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.program import OperatorProgram
 from wavetank.serve.cluster import load_cluster_config
+from wavetank.serve.controller_selection import with_controllers
 from wavetank.serve.fault_schedule import WRITES, InjectedFault
 
 EXAMPLES = ROOT / "examples" / "operator"
+CASES = Path(__file__).with_name("cases")
 MAPS = "/api/v1/namespaces/default/configmaps"
 SECRETS = "/api/v1/namespaces/default/secrets"
 SITES = "/apis/example.com/v1/namespaces/default/websites"
@@ -73,3 +76,28 @@ def on_write(where: str, what: str, seconds: float = 1) -> InjectedFault:
 
 def story_of(outcome) -> list[str]:
     return [words for _, words in outcome.tank.story]
+
+
+def case_config(*manifests: str, controllers: str = "none"):
+    """A cluster from files in ``cases``. Each controller that is left out makes runs cheaper."""
+    paths = [str(CASES / each) for each in manifests or ["site.yaml"]]
+    return with_controllers(load_operator_cluster(paths), controllers)
+
+
+def database(folder: Path, option: str = "correct") -> OperatorProgram:
+    """``cases/database.py`` with one bug or variation."""
+    path = folder / f"{option}.py"
+    imports = f"import sys\nsys.path.insert(0, {str(CASES)!r})\n"
+    path.write_text(f"{imports}def main():\n    import database\n    database.start({option!r})")
+    return OperatorProgram(str(path))
+
+
+def scenario(hunt: OperatorHunt, *words: str) -> OperatorPlan:
+    """The hunt's first scenario whose last operations are described with these words."""
+    start = OperatorPlan(0, hunt.user.scenarios()[0].operations)
+    hunt.note_attempt(start, ())
+    for operations in hunt._order.operations:
+        last = zip(reversed(words), reversed(operations), strict=False)
+        if len(operations) >= len(words) and all(text in each.words for text, each in last):
+            return OperatorPlan(0, operations)
+    raise AssertionError(f"no scenario ends with {words}")

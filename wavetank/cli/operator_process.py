@@ -125,7 +125,7 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
 
     if any(path.endswith(".py") for path in options.manifests):
         raise BadInput("--operator takes either a Python file or a command after --, not both")
-    without = excluded_faults(options)
+    without, old_command = excluded_faults(options), _old_command(options)
     budget = budget_of(options, None if options.runs else DEFAULT_PROCESS_BUDGET)
     folder = trace_folder_of(options)
     config = load_cluster(options)
@@ -142,7 +142,7 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
         max_runs=options.runs,
         jobs=jobs,
         idle=options.idle or DEFAULT_IDLE_S,
-        old_command=_old_command(options),
+        old_command=old_command,
     )
     hunt.process.on_first_start = partial(print_taken, options)
     label = f"{hunt.runner.name}, seed {options.seed}"

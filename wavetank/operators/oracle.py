@@ -9,6 +9,8 @@ cannot reach its application, no run is held to it.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from fnmatch import fnmatchcase
+from itertools import islice
 from typing import Any
 
 from attrs import define, evolve
@@ -23,7 +25,8 @@ from wavetank.invariants.served.final_state import (
     generalize_status,
     object_name,
 )
-from wavetank.invariants.served.fresh_start import required_of
+from wavetank.invariants.served.fresh_start import kind_in, required_of
+from wavetank.invariants.served.operators import VOLUME_KINDS
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.meta import ObjectMeta
@@ -238,10 +241,29 @@ class Oracle:
             # operation shows which fields depend on that.
             late = InjectedFault(USER, "", 1, "away", OPERATION_INTERVAL_S * len(plan.errands) - 30)
             other = self._run(evolve(plan, oddities=(late,)), self._config)
-            yield (expected := generalize_status(expected, other.tank.final_state(names)))
+            end = other.tank.final_state(names)
+            if any(each.method == "DELETE" and not each.is_guess for each in plan.errands):
+                expected = _with_optional_leftovers(expected, end)
+            yield (expected := generalize_status(expected, end))
         if (fresh := self.fresh_plan(plan)).errands != plan.errands:
             # An operator that misses the first spec creates even the immutable parts from the last.
-            yield generalize(expected, self.fault_free(fresh).tank.final_state(names))
+            yield (expected := generalize(expected, self.fault_free(fresh).tank.final_state(names)))
+        if jobs := [each for each in expected if kind_in(each[0]) == "Job"]:
+            # A Job runs with whichever spec the operator has seen.
+            others = [each for each in expected if each not in jobs]
+            for end in map(self._expected, islice(self._earlier_plans(plan), 1, None)):
+                jobs = generalize(jobs, [each for each in end if kind_in(each[0]) == "Job"])
+                yield others + jobs
+
+
+def _with_optional_leftovers(expected: Entries, unseen: Entries) -> Entries:
+    """Do not require the retained data of a resource that may go before the operator sees it."""
+
+    def is_leftover(name: str) -> bool:
+        is_data = kind_in(name) in (*VOLUME_KINDS, "Secret")
+        return is_data and not any(fnmatchcase(each, name) for each, _ in unseen)
+
+    return [[name, OPTIONAL if is_leftover(name) else content] for name, content in expected]
 
 
 def _is_cut_off(outcome: OperatorRun) -> bool:

@@ -113,6 +113,10 @@ class Screening:
     def _objection(self, plan: OperatorPlan, whole: OperatorRun) -> str:
         """Return why the operator cannot work with what the last operation sets, or ""."""
         operation = plan.errands[-1]
+        if operation.is_guess and operation.method == "DELETE" and "/secrets/" in operation.path:
+            first = self.oracle.first or whole  # a new password would lock the operator out
+            is_reported = self.oracle.complaints(whole) and not self.oracle.complaints(first)
+            return "the operator reports the loss in the status" if is_reported else ""
         if operation.method != "PATCH" and not (operation.is_guess and operation.method == "POST"):
             return ""
 
@@ -127,6 +131,6 @@ class Screening:
 
         if not (why := trouble(whole)) or (self.oracle.first and trouble(self.oracle.first)):
             return ""
-        if why.endswith("status"):
+        if why.endswith("status") and not whole.tank.failures.is_insisting:
             return trouble(self.oracle.fault_free(plan))
         return trouble(self.oracle.fault_free(self.oracle.fresh_plan(plan)))

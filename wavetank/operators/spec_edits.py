@@ -1,4 +1,4 @@
-"""Edits of the fields that a custom resource sets, as merge patches that its CRD accepts."""
+"""Edits of the fields of a custom resource, as merge patches that its CRD accepts."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.manifests.field_values import (
+    ABSENT,
     Path,
     alternative_values,
     field_name,
@@ -32,6 +33,9 @@ _VOLUME_FIELD = re.compile("storage|volume|disk|persistence|capacity|size", re.I
 _VERSION_FIELD = re.compile("(image|tag|version)$", re.I)
 _IDENTITY_FIELD = re.compile("(name|ref|selector|matchLabels|class)$", re.I)
 """Strings in or below these fields refer to something else, or are usually immutable."""
+_CREATION_FIELD = re.compile("^(init(ial|db)?|bootstrap|restore|seed|dataSource)([A-Z_]|$)")
+"""By convention, these fields and those below them are read only when a resource is created."""
+_SHARED_MAP = re.compile("(labels|annotations|limits|requests|selector)$", re.I)
 
 
 @frozen
@@ -65,10 +69,12 @@ def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdi
             new = evolve(resource, spec=freeze(edited["spec"]), rest=freeze(rest))
             if not custom_causes(new, resource, Terms(row=row)):
                 field = "".join(f"[{p}]" if isinstance(p, int) else f".{p}" for p in path)
-                is_reversible = isinstance(value, bool) or _rank(path, value) == 0
+                is_reversible = isinstance(other, bool) or _rank(path, value) == 0
                 is_known = "enum" in node or is_reversible or _rank(path, value) == 1
-                revert = SpecEdit(field[1:], value, _merge_patch(content, path), False)
-                patch = _merge_patch(edited, path)
+                is_known &= value is not ABSENT
+                old = None if value is ABSENT else value
+                revert = SpecEdit(field[1:], old, _merge_patch(content, edited), False)
+                patch = _merge_patch(edited, content)
                 yield SpecEdit(
                     field[1:], other, patch, not is_known, revert if is_reversible else None
                 )
@@ -77,13 +83,28 @@ def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdi
         (path, value, node)
         for key, part in content.items()
         for path, value, node in walk_fields(part, of_field(root, key) or NOTHING_SAID, (key,))
-        if isinstance(value, int | float | str) and value not in names
+        if _is_editable(path, value, node) and not (isinstance(value, str) and value in names)
     ]
     fields.sort(key=lambda each: (_rank(each[0], each[1]), len(each[0])))
     return list(islice((edit for each in fields for edit in edits_of(*each)), MAX_EDITS))
 
 
+def _is_editable(path: Path, value: Any, node: Node) -> bool:
+    """Accept scalars, collections that can lose an entry, and the spec's unset switches."""
+    if any(_CREATION_FIELD.match(str(each)) for each in path):
+        return False
+    if value is ABSENT:
+        is_count = node.get("type") == "integer" and bool(_SIZE_FIELD.search(field_name(path)))
+        return len(path) == 2 and (is_count or node.get("type") == "boolean")
+    if isinstance(value, dict):
+        is_own = "additionalProperties" in node and not _SHARED_MAP.search(field_name(path))
+        return is_own and len(path) > 1 and len(value) > 1
+    return len(value) > 1 if isinstance(value, list) else isinstance(value, int | float | str)
+
+
 def _rank(path: Path, value: Any) -> int:
+    if value is ABSENT:
+        return 4
     if type(value) is int and _SIZE_FIELD.search(field_name(path)):
         return 0
     is_volume = any(_VOLUME_FIELD.search(str(each)) for each in path)
@@ -93,6 +114,13 @@ def _rank(path: Path, value: Any) -> int:
 
 
 def _other_values(path: Path, value: Any, node: Node) -> Iterator[Any]:
+    if value is ABSENT:
+        is_switch, default = node.get("type") == "boolean", node.get("default")
+        yield not default if is_switch else (default or node.get("minimum") or 1) + 1
+        return
+    if isinstance(value, list | dict):
+        yield value[:-1] if isinstance(value, list) else dict([*value.items()][:-1])
+        return
     if isinstance(value, str) and "enum" not in node:
         if any(isinstance(each, str) and _IDENTITY_FIELD.search(each) for each in path):
             return
@@ -112,8 +140,9 @@ def _decode_base64(value: str) -> str | None:
     return text if text and text.strip().isprintable() else None
 
 
-def _merge_patch(data: Any, path: Path) -> Any:
-    """Return a merge patch with the value of ``data`` at ``path``. It replaces a list whole."""
-    if not path or isinstance(path[0], int):
-        return data
-    return {path[0]: _merge_patch(data[path[0]], path[1:])}
+def _merge_patch(new: Any, old: Any) -> Any:
+    """Return the merge patch from ``old`` to ``new``. It replaces a list whole."""
+    if not (isinstance(new, dict) and isinstance(old, dict)):
+        return new
+    changed = (key for key in old | new if new.get(key) != old.get(key))
+    return {key: _merge_patch(new.get(key), old.get(key)) for key in changed}

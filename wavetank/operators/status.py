@@ -11,13 +11,16 @@ from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.wire import thaw
 from wavetank.model.cluster.cluster import ControlPlane
 
-_GOOD_CONDITION = re.compile(r"\w*(?<!Not)Ready|Available|Reconciled|ReconcileSuccess|Synced")
-_BAD_CONDITION = re.compile("Degraded|Failed|Failure|Error|ReconcileError|Stalled")
+_GOOD_CONDITION = re.compile("Ready|Available|Healthy|Reconciled|ReconcileSuccess|Synced")
+_PART_CONDITION = re.compile(r"\w+(?<!Not)(Ready|Available)")
+"""These count only without an overall condition, because the part may be optional."""
+_BAD_CONDITION = re.compile(r"(?!No[A-Zt])\w*(Degraded|Failed|Failure|Error|Stalled)")
 _PHASE_FIELDS = ("phase", "state", "status")
 _GOOD_PHASE = re.compile("ready|running|available|healthy|active", re.IGNORECASE)
 _BAD_PHASE = re.compile(
     "pending|starting|initiali[sz]ing|creating|provisioning|bootstrapping|waiting|not.?ready"
-    "|degraded|failed|error",
+    "|reconciling|progressing|deploying|installing|unhealthy|unavailable|degraded|\\w*failed"
+    "|failure|error|invalid",
     re.IGNORECASE,
 )
 _LAST_PHASE = re.compile("completed?|succeeded|finished", re.IGNORECASE)
@@ -44,11 +47,15 @@ def _conditions(resource: CustomResource) -> list[dict[str, Any]]:
 
 def statements_of(resource: CustomResource) -> Iterator[tuple[str, bool | None]]:
     """Yield each condition and phase, and whether it is good, bad or (None) neither."""
+    has_overall = any(each.get("type") in ("Ready", "Available") for each in _conditions(resource))
     for each in _conditions(resource):
         name, is_true = str(each.get("type")), str(each.get("status")) == "True"
         reason = f" ({each['reason']})" if each.get("reason") else ""
         is_bad = is_true and _BAD_CONDITION.fullmatch(name)
-        verdict = is_true if _GOOD_CONDITION.fullmatch(name) else False if is_bad else None
+        is_part = not has_overall and _PART_CONDITION.fullmatch(name)
+        verdict = (
+            is_true if _GOOD_CONDITION.fullmatch(name) or is_part else False if is_bad else None
+        )
         yield f"{name}={each.get('status')}{reason}", verdict
     for key, value in _fields(resource.status).items():
         if key in _PHASE_FIELDS and isinstance(value, str):

@@ -14,6 +14,12 @@ from wavetank.operators.status import custom_resources_in, statements_of
 MAX_LISTED = 12
 
 
+def _pending_pods(tank: OperatorCluster) -> Iterator[str]:
+    for pod in tank.session.plane.stored_objects("Pod"):
+        if pod.status.phase == "Pending":
+            yield f"{object_name(pod)}{'' if pod.spec.node_name else ', which fits no node'}"
+
+
 @frozen
 class Coverage:
     """What a hunt has tried, and how the first fault-free run ended.
@@ -27,6 +33,7 @@ class Coverage:
     - ``random_runs``: the number of runs with random faults.
     - ``untested``: the user operations that tested nothing, each with the reason.
     - ``notes``: the outcome of an upgrade or a failover.
+    - ``pending_pods``: the pods that never started, each with the reason if there is one.
     """
 
     created: tuple[str, ...] = ()
@@ -40,6 +47,7 @@ class Coverage:
     random_runs: int = 0
     untested: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
+    pending_pods: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, tank: OperatorCluster) -> Coverage:
@@ -55,6 +63,7 @@ class Coverage:
             tuple(conditions),
             tuple(each.words for each in rejections if not (each.is_idiom or each.is_lost_race)),
             tank.failures.last_error,
+            pending_pods=tuple(_pending_pods(tank)),
         )
 
     def lines(self) -> Iterator[str]:
@@ -63,6 +72,7 @@ class Coverage:
         yield f"  created: {format_names(self.created, MAX_LISTED) or 'nothing'}"
         yield from (f"  {each}" for each in self.conditions[:MAX_LISTED] or ("no conditions",))
         yield from (f"  still failing: {each}" for each in self.failing_requests[:MAX_LISTED])
+        yield from (f"  still pending: {each}" for each in self.pending_pods[:MAX_LISTED])
         if self.last_error:
             yield f"  last error in the log: {self.last_error}"
         more = " or more" if self.scenarios_tried < self.scenarios else ""

@@ -1,2 +1,0 @@
-- create: Site/home
-- delete: Site/home

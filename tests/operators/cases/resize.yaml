@@ -1,3 +1,0 @@
-- create: Site/home
-- patch: Site/home
-  with: {spec: {size: 2}}
