@@ -146,7 +146,10 @@ class OperatorCluster(RunRecords):
             )
         revision, self._revision_seen = self._revision_seen, self.session.plane.store.revision
         self.permissions.observe(self.session, answer)
+        writes = len(self.writes)
         self._note(request, answer, fault, self._record_writes())
+        if len(self.writes) > writes:
+            self.crash_points.append((shape, self.fate.counts[WRITES, shape]))
         target = describe_target(request, self._rows())
         if is_resource_path and fault is None:
             self.failures.note_response(

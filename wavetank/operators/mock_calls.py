@@ -163,6 +163,7 @@ class MockCalls:
         tank.log.append(f"{tank.clock():.3f} {what} -> {code}")
         if is_write := self._compared != before:
             tank.writes.append(tank.clock())
+            tank.crash_points.append((where, tank.fate.counts[WRITES, where]))
             tank.last_effect = tank.clock()
             tank.failures.note_change()
             self._told.clear()

@@ -61,6 +61,7 @@ class RunRecords:
     - ``created``: the same objects as they were created, without Events and Leases.
     - ``changed``: the names of other objects that it has updated.
     - ``writes``: the times of its effective writes, except periodic status updates.
+    - ``crash_points``: those writes as faults know them, by request and occurrence.
     - ``last_effect``: the time of its last write for a resource that was more than a finalizer or
       kopf's bookkeeping, or None.
     - ``failures``: its rejected requests and the errors in its log.
@@ -87,6 +88,7 @@ class RunRecords:
         self.failures = Failures(clock)
         self.rejected: dict[UserOperation, tuple[int, str]] = {}
         self.writes: list[float] = []
+        self.crash_points: list[tuple[str, int]] = []
         self.last_effect: float | None = None
         self.errors: list[str] = []
         self.refused: dict[str, float] = {}

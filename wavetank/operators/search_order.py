@@ -6,7 +6,7 @@ damage: deleting a resource erases a failed creation.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from itertools import chain, count, islice
 
 from wavetank.operators.cluster import OperatorCluster
@@ -67,6 +67,7 @@ class SearchOrder:
     ) -> None:
         self._user, self._oracle, self._without, self._screening = user, oracle, without, screening
         self._has_upgrade = has_upgrade
+        self._tried: set[Attempt] = set()
         self.scenarios = self._all_scenarios()
         self.single_faults: dict[Operations, list[InjectedFault]] = {}
 
@@ -104,6 +105,7 @@ class SearchOrder:
         )
         opening = islice(faults, max(creations, has_failover) * OPENING_FAULTS + has_failover)
         yield from interleave((opening, fault_free, fault_free))
+        yield from self._untried(self._new_crashes(seed, main))
         later = interleave(self._with_faults(seed, each) for each in main)
         minor = [each for each in self.scenarios if each.is_minor]
         rest = chain(
@@ -131,6 +133,8 @@ class SearchOrder:
         urgent = [each for each in aimed if each.where in tank.undone_deletions]
         rest = (each for each in aimed if each not in urgent)
         faults = [*urgent, *interleave((others, others, others, rest))]
+        effective = set(tank.crash_points)  # faults in writes that change nothing come last
+        faults.sort(key=lambda f: f.sort == WRITES and (f.where, f.number) not in effective)
         if tank.leases and UPGRADE not in plan.errands:
             failover = InjectedFault(USER, "", len(plan.errands), FAILOVER.what)
             faults.insert(OPENING_FAULTS, failover)
@@ -142,7 +146,7 @@ class SearchOrder:
         plan = OperatorPlan(seed, scenario.operations)
         if self._screening.is_usable(plan, is_scenario=True):
             yield plan, ()
-            yield from ((plan, (each,)) for each in self._urgent(plan))
+            yield from self._untried((plan, (each,)) for each in self._urgent(plan))
 
     def _urgent(self, plan: OperatorPlan) -> list[InjectedFault]:
         faults = self.single_faults.get(plan.errands, [])[:2]
@@ -152,10 +156,29 @@ class SearchOrder:
     def _with_faults(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:
         """Yield a scenario with each single fault that its base does not have."""
         plan = OperatorPlan(seed, scenario.operations)
-        tried = () if scenario == self.scenarios[0] else self._urgent(plan)
-        for each in self.single_faults.get(plan.errands, ()):
-            if each not in tried:
-                yield plan, (each,)
+        faults = self.single_faults.get(plan.errands, ())
+        yield from self._untried((plan, (each,)) for each in faults)
+
+    def _new_crashes(self, seed: int, scenarios: Iterable[Scenario]) -> Iterator[Attempt]:
+        """Yield a crash after each write that no earlier scenario makes, unless it is the last.
+
+        These belong to procedures of several steps, such as a resize or a cleanup.
+        """
+        known: set[str] = set()
+        for scenario in (self.scenarios[0], *(each for each in scenarios if each.base)):
+            plan = OperatorPlan(seed, scenario.operations)
+            faults = self.single_faults.get(plan.errands, ())
+            crashes = {(f.where, f.number): f for f in faults if f.what == "killed"}
+            for point in self._oracle.fault_free(plan).tank.crash_points[:-1] if crashes else ():
+                if point in crashes and point[0] not in known:
+                    known.add(point[0])
+                    yield plan, (crashes[point],)
+
+    def _untried(self, attempts: Iterable[Attempt]) -> Iterator[Attempt]:
+        for each in attempts:
+            if each not in self._tried:
+                self._tried.add(each)
+                yield each
 
     def _random(self, seed: int) -> Iterator[Attempt]:
         """Yield random user operations without faults if they are new, and then with faults."""
