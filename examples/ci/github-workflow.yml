@@ -1,50 +1,47 @@
-# Copy to .github/workflows/wavetank.yml, and set the chart, the namespace and wavetank's source.
+# Copy to .github/workflows/wavetank.yml, and set the manifests' directory and wavetank's source.
 name: wavetank
 
-on:
-  pull_request:
-  push:
-    branches: [main]
+on: pull_request
 
 permissions:
-  actions: read
   contents: read
-  security-events: write
 
 env:
-  CHART: charts/shop
-  NAMESPACE: shop
+  MANIFESTS: .
   WAVETANK: ./vendor/wavetank # anything that pip can install: a checkout, a wheel or a Git URL
 
 jobs:
   check:
-    runs-on: ubuntu-latest
-    defaults:
-      run:
-        shell: bash
+    runs-on: ubuntu-latest # has helm and kustomize
+    permissions: # the first and the last are only for SARIF
+      actions: read
+      contents: read
+      security-events: write
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # --base needs the merge base
       - uses: actions/setup-python@v5
         with:
           python-version: "3.12"
       - run: pip install "$WAVETANK"
-      - run: helm template shop "$CHART" -n "$NAMESPACE" > "$RUNNER_TEMP/rendered.yaml"
 
-      # Findings in standard input are reported at the Helm template that they come from.
-      - name: Write SARIF
-        run: |
-          wavetank check - -n "$NAMESPACE" --format sarif --no-save \
-            < "$RUNNER_TEMP/rendered.yaml" > wavetank.sarif || [[ $? == [13] ]]
+      # Fails on a new error (exit code 1), a newly invalid manifest (2) or an unchecked change (3).
+      - name: Check the change
+        run: >
+          wavetank check "$MANIFESTS" --exclude vendor --base "origin/$GITHUB_BASE_REF"
+          --summary "$GITHUB_STEP_SUMMARY" --save "$RUNNER_TEMP/traces"
+          --format sarif > wavetank.sarif
+
+      # Optional: annotates the changed lines, if the repository has code scanning.
       - uses: github/codeql-action/upload-sarif@v4
+        if: ${{ !cancelled() }}
+        continue-on-error: true
         with:
           sarif_file: wavetank.sarif
           category: wavetank
-
-      # This step fails the job on an error (exit code 1) or an incomplete check (3).
-      - name: Check the manifests
-        run: wavetank check - -n "$NAMESPACE" --save wavetank-traces < "$RUNNER_TEMP/rendered.yaml"
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
           name: wavetank-traces
-          path: wavetank-traces
+          path: ${{ runner.temp }}/traces

@@ -56,6 +56,7 @@ class ReportEntry:
     - ``place``: the source location of its object, or None if the input has no objects.
     - ``about``: the kind and key of its object, or "".
     - ``fix``: how to fix it.
+    - ``story``, ``is_verified``: a finding's explanation alone, and whether its fix was tried.
     """
 
     name: str
@@ -64,6 +65,8 @@ class ReportEntry:
     place: SourceLocation | None
     about: str = ""
     fix: str = ""
+    story: tuple[str, ...] = ()
+    is_verified: bool = False
 
     @property
     def text(self) -> str:
@@ -100,6 +103,8 @@ def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
             index.locate(each),
             index.subject_name(each),
             each.suggestion,
+            each.story,
+            bool(each.verified),
         )
 
 

@@ -171,6 +171,9 @@ class _OperationRunner:
             if len(rest) == len(config.objects):
                 break
             config = evolve(config, objects=_without_budgets_of(rest, config, stuck))
+        if not self.kinds:
+            self.is_at_rest = True
+            return
         rounds = MAX_WARM_UP_ROUNDS if run.calm is None or run.findings else run.calm.rounds
         base = Run(self.layer, evolve(config, warm_up=rounds), checker)
         self.is_at_rest = True

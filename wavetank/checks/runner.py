@@ -17,6 +17,7 @@ from math import inf
 from attrs import define, evolve, field, frozen
 
 from wavetank.checks.advice import review_findings
+from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.fault_injection import GRACE_SECONDS, restrict_hunt, run_hunt
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -29,6 +30,7 @@ from wavetank.checks.hunt_options import (
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.neighbourhood import AMBIENT_KINDS, neighbourhoods_of, only
 from wavetank.checks.operation_findings import merge_findings
+from wavetank.checks.operations import OperationKind
 from wavetank.checks.partitions import is_large, partition_cluster
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
@@ -63,6 +65,7 @@ from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.support.deadlines import time_limit
+from wavetank.support.errors import BadInput
 from wavetank.variants.restrictions import UNRESTRICTED
 from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
@@ -134,6 +137,7 @@ class CheckResult:
     - ``upgrade``: a description of the simulated upgrade, or "".
     - ``environments``: the overlays, clusters and charts that were checked separately.
     - ``workloads``: the number of workloads that were checked, in all of these.
+    - ``change``: with a base revision, what was compared. All findings are then new ones.
     """
 
     paths: tuple[str, ...]
@@ -149,6 +153,7 @@ class CheckResult:
     upgrade: str = ""
     environments: tuple[str, ...] = field(default=(), kw_only=True)
     workloads: int = field(default=0, kw_only=True)
+    change: ChangeScope | None = field(default=None, kw_only=True)
 
     @property
     def problems(self) -> int:
@@ -240,6 +245,7 @@ def check(
     verify_notes: bool = False,
     renderer: Renderer | None = None,
     keep_going: bool = False,
+    base: str | None = None,
 ) -> CheckResult:
     """Read the manifests, check them, simulate routine operations, and hunt.
 
@@ -251,6 +257,7 @@ def check(
     - ``verify_notes``: whether the fixes of notes are simulated, as those of warnings are.
     - ``renderer``: holds the options for reading a repository.
     - ``keep_going``: list invalid documents in the result and check the rest, instead of raising.
+    - ``base``: a Git ref. Only the change since the merge base is judged, with ``keep_going``.
 
     An interrupt after reading ends the check with the findings so far. Raises ``BadInput``.
     """
@@ -259,6 +266,12 @@ def check(
     options = CheckOptions(
         tuple(paths), budget, seed, conditions, on_progress, jobs, all_traces, verify_notes
     )
+    if base is not None:
+        from wavetank.checks.comparison.runner import check_change
+
+        if upgrade_from:
+            raise BadInput("--base and --from both give the old version; use one of them")
+        return check_change(options, renderer or Renderer(), base, apply_with)
     return check_environments(options, renderer or Renderer(), upgrade_from, apply_with, keep_going)
 
 
@@ -270,12 +283,14 @@ def check_manifests(
     focus: Collection[str] | None = None,
     is_known: Callable[[ManifestFinding], bool] = lambda finding: False,
     inject_faults: bool = True,
+    operations: Collection[OperationKind] = tuple(OperationKind),
 ) -> CheckResult:
     """Check manifests that have their stand-ins and are in canonical order. Raises ``BadInput``.
 
     - ``focus``: kind and key of the only objects to simulate, with what they need. Static checks
       always see all objects.
     - ``is_known``: whether a finding will not be printed, and so needs no trace and no tried fix.
+    - ``inject_faults``, ``operations``: whether to hunt, and the routine operations to simulate.
     """
     manifests = part = as_installed(manifests)
     if focus is not None:
@@ -291,7 +306,7 @@ def check_manifests(
         work.check_statically()
         work.run_experiments()
         if has_work and not work.not_hunted:
-            work.simulate_operations(1 if loaded_extensions() else options.jobs)
+            work.simulate_operations(1 if loaded_extensions() else options.jobs, operations)
         for each in upgrades:
             work.simulate_upgrade(each)
         work.try_fixes(Severity.NOTE if options.verify_notes else Severity.WARNING)
@@ -385,7 +400,7 @@ class _Check:
         names = {finding.about, *map(kind_and_key_of, objects)}
         return any(kind_and_key_of(obj) in names for obj in self.part.objects)
 
-    def simulate_operations(self, jobs: int) -> None:
+    def simulate_operations(self, jobs: int, kinds: Collection[OperationKind]) -> None:
         """Simulate the routine operations, and then rollouts under traffic."""
         manifests, config = self.part, self.config
         has_time = (self.result.budget.seconds or 0) >= SECONDS_PER_POD * estimate_pods(config)
@@ -397,12 +412,13 @@ class _Check:
             partition_cluster(manifests, config) if is_large(config) and not has_time else (),
             builtin_only=self.options.conditions.restrictions != UNRESTRICTED,
             jobs=jobs,
+            kinds=kinds,
             all_traces=self.options.all_traces,
         )
         self.is_cut_short |= not self.days.is_whole
         merged = merge_findings(self.causes, self.days.outcomes)
         self.causes = list(adjust_for_generated_nodes(merged, manifests))
-        if self.days.is_at_rest:
+        if self.days.is_at_rest and OperationKind.ROLLOUT in kinds:
             down = {cause.about for cause in self.causes if cause.is_a(ROLLOUT_OUTAGE)}
             for simulate in declared("TRAFFIC_CHECKS"):
                 self._collect(simulate(manifests, config, down), self._share(REQUESTS_SHARE))

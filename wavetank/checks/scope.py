@@ -20,6 +20,8 @@ def count_unread(unread: Iterable[Unread]) -> str:
 
 def format_scope(checked: CheckResult) -> str:
     """Return the part of the summary that counts what was checked, skipped and excluded."""
+    if checked.change and checked.change.why_empty:
+        return checked.change.why_empty
     manifests, environments = checked.manifests, len(checked.environments)
     within = f" in {environments:,} environments" * (environments > 1)
     parts = [f"checked {format_count(checked.workloads, 'workload')}{within}"]
@@ -33,12 +35,15 @@ def format_scope(checked: CheckResult) -> str:
 
 def _operated(checked: CheckResult) -> list[str]:
     written = (each for each in checked.manifests.resources if not each.get("metadata.uid"))
+    if change := checked.change:
+        written = (each for each in written if each.title in change.unmodelled)
     return [each.title for each in written if find_pod_field(each)]
 
 
 def encode_scope(checked: CheckResult) -> dict[str, Any]:
     """Return the same as JSON data, with each part that was not read."""
     return {
+        **({"change": checked.change.as_json()} if checked.change else {}),
         "workloads": checked.workloads,
         "environments": list(checked.environments),
         "pods_not_simulated": _operated(checked),

@@ -30,6 +30,7 @@ from wavetank.checks.linters import (
     with_former_names,
 )
 from wavetank.checks.locations import object_index
+from wavetank.checks.markdown import format_markdown
 from wavetank.checks.runner import CheckResult, check
 from wavetank.checks.scope import encode_scope
 from wavetank.checks.upgrade.plan import TOOLS
@@ -80,6 +81,7 @@ examples:
   wavetank check examples/port
   wavetank check . --exclude docs --skip-remote
   helm template . -n prod | wavetank check - -n prod
+  wavetank check . --base origin/main --summary summary.md
   wavetank check new.yaml --from old.yaml
   wavetank check k8s/ --format sarif > wavetank.sarif
   wavetank check k8s/ --with slo.py --start-converged --faults none --user-operations rollout
@@ -112,6 +114,13 @@ def add_to(commands: Any) -> None:
     )
     add_namespace_option(parser)
     add_repository_options(parser)
+    add(
+        "--base",
+        metavar="GIT_REF",
+        help="Judge only the change since the merge base with GIT_REF: simulate that upgrade, and "
+        "report the findings that it introduces",
+    )
+    add("--summary", type=Path, metavar="FILE", help="Also write a Markdown summary to FILE")
     add(
         "--from",
         dest="upgrade_from",
@@ -188,14 +197,17 @@ def run(options: argparse.Namespace) -> int:
         warm_up=options.warm_up,
         restrictions=restrictions_of(options),
     )
-    if options.apply_with != "auto" and not options.upgrade_from:
-        raise BadInput("--apply-with needs --from, with the old manifests or a cluster dump")
+    if options.apply_with != "auto" and not (options.upgrade_from or options.base):
+        raise BadInput(
+            "--apply-with needs --from, with the old manifests or a cluster dump, or --base"
+        )
     if "-" in options.paths and "-" in options.upgrade_from:
         raise BadInput("standard input can hold only one version; save the other to a file")
     settings = read_config(options.config or find_config())
     fail_on = FAIL_LEVELS[options.fail_on or settings.fail_on or "error"]
     load_extensions(options.extensions)
     folder, html = trace_folder_of(options), html_path_of(options)
+    _write_summary(options.summary, "### wavetank: the check did not finish; see its log")
     budget = budget_of(options, None)
     namespace = options.namespace or settings.namespace
     with default_namespace(namespace), check_progress() as (announce, report):
@@ -213,11 +225,12 @@ def run(options: argparse.Namespace) -> int:
             verify_notes=is_verbose(),
             renderer=renderer,
             keep_going=True,
+            base=options.base,
         )
     for message in dict.fromkeys(each.message for each in checked.invalid):
         print(as_plain_text(f"wavetank: {message}"), file=sys.stderr)
     has_more = checked.manifests.objects or checked.causes or checked.skipped
-    if checked.invalid and not has_more and options.format not in FORMATS:
+    if checked.invalid and not (has_more or options.summary) and options.format not in FORMATS:
         return 2
     checked = _accept(checked, options.accept, settings.accept)
     wanted = [each for each in checked.causes if options.save_all or each.weight is Severity.WRONG]
@@ -227,6 +240,7 @@ def run(options: argparse.Namespace) -> int:
     kept = evolve(kept, paths=tuple(map(saved.get, _all_traces(checked))))
     _print_result(checked, kept, fail_on, options)
     warn_if_unsaved(kept)
+    _write_summary(options.summary, options.summary and format_markdown(checked, fail_on))
     write_html_report(
         html, "check", [format_summary(checked)], checked.result.traces, checked.causes
     )
@@ -237,6 +251,14 @@ def run(options: argparse.Namespace) -> int:
     if checked.result.interrupted:
         return 130
     return 3 if checked.is_undecided else 0
+
+
+def _write_summary(path: Path | None, text: str) -> None:
+    try:
+        if path is not None:
+            path.write_text(f"{text}\n", "utf-8")
+    except OSError as error:
+        raise BadInput(f"--summary {path}: cannot be written: {error.strerror}") from None
 
 
 def _default_jobs() -> int:
@@ -279,7 +301,7 @@ def _all_traces(checked: CheckResult) -> tuple[Trace, ...]:
 
 
 def _linter_verdicts(checked: CheckResult) -> dict[str, str]:
-    has_gaps = checked.not_hunted or checked.skipped or checked.invalid
+    has_gaps = checked.change or checked.not_hunted or checked.skipped or checked.invalid
     is_whole = not has_gaps and not any(cause.undecided for cause in checked.causes)
     found = (*checked.causes, *checked.accepted)
     return linter_verdicts((each for each in found if not each.undecided), is_whole=is_whole)
@@ -290,6 +312,8 @@ def _print_result(
 ) -> None:
     if options.format == "junit":
         print(escape_log_commands(format_junit(checked, fail_on), "&#{};"))
+    elif options.format == "markdown":
+        print(format_markdown(checked, fail_on))
     elif options.format in FORMATS:
         print(escape_log_commands(FORMATS[options.format](checked, kept), "\\u{:04x}"))
     else:
@@ -365,5 +389,6 @@ FORMATS: dict[str, Callable[[CheckResult, SaveResult], str]] = {
     "json": _format_json,
     "sarif": lambda checked, kept: format_sarif(checked),
     "junit": lambda checked, kept: format_junit(checked),
+    "markdown": lambda checked, kept: format_markdown(checked),
 }
 """Machine-readable output formats, by name."""

@@ -217,6 +217,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
         yield from lines
     if not checked.result.traces:
         yield from format_covered(checked.result)
+    yield from map(": ".join, checked.change.lines() if checked.change else ())
     yield from filter(None, (checked.upgrade, *checked.gaps))
     if (checked.problems or checked.warnings) and len(checked.environments) < 2:
         yield from _suggest_namespace(checked)
@@ -251,16 +252,19 @@ def _format_coverage(checked: CheckResult) -> Iterator[str]:
 def format_summary(checked: CheckResult) -> str:
     """Return the last line: the verdict, the numbers of findings, and what was simulated."""
     result, days = checked.result, checked.days
+    if checked.change and checked.change.why_empty and not result.interrupted:
+        return f"{checked.change.why_empty}; nothing was simulated"
+    new = "new " * (checked.change is not None)
     if checked.problems or checked.invalid:
         failures = (len(checked.invalid), "invalid document"), (checked.problems, "error")
-        counts = [format_count(number, noun) for number, noun in failures if number]
+        counts = [format_count(number, new + noun) for number, noun in failures if number]
     elif checked.is_undecided or result.interrupted:
         counts = ["undecided, the check is incomplete"]
     else:
-        counts = ["no errors"]
+        counts = [f"no {new}errors"]
     notes = len(collect_notes(checked.causes, checked.manifests))
     numbers = (checked.warnings, "warning"), (notes, "note")
-    counts += [format_count(number, noun) for number, noun in numbers if number]
+    counts += [format_count(number, new + noun) for number, noun in numbers if number]
     if checked.accepted:
         counts.append(f"{len(checked.accepted):,} accepted")
     done = []

@@ -27,6 +27,7 @@ from wavetank.invariants.statements import (
     facts_of,
     reasons_in,
 )
+from wavetank.inventory.generated_secrets import generated_secrets
 from wavetank.inventory.workloads import pod_of, workloads_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.work import CatchUp
@@ -247,6 +248,8 @@ class _Simulation:
         steps = [step for step in self.cluster.steps if step[0].new is not None]
         steps += [step for step in reversed(self.cluster.steps) if step[0].new is None]
         for change, run in self._violations("upgrade_deletes_no_referenced_object", steps):
+            if change.entry.name in generated_secrets(self.upgrade.new):
+                continue  # an ExternalSecret or the like takes its place
             effect, fix = explain_removal(self.upgrade, change.entry)
             found = _shown(run, types.REMOVED_IN_USE.id, change.entry.name, effect, fix)
             yield evolve(found, place=change.entry.place)

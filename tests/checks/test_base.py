@@ -1,0 +1,221 @@
+"""``check --base`` fails on what a change introduces, and on nothing else."""
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+from markdown_it import MarkdownIt
+
+from tests.checks.small_inputs import budget
+from tests.checks.test_upgrades import READS, TIERED, TWO_LABELS, settings
+from tests.checks.upgrade_inputs import obj, service, template, workload
+from wavetank.cli import main
+
+pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="needs helm")
+
+INVALID = service("broken", ports=[{"port": 0}])
+LEFTOVER = service("leftover", selector={"app": "gone"}, type="NodePort")
+OTHER = workload("other", pods=template({"app": "b"}), selector={"matchLabels": {"app": "b"}})
+
+
+def idle(name="web", **container):
+    return workload(name, replicas=0, pods=template(**container))
+
+
+def remote(version):
+    chart = {
+        "chart": "db",
+        "version": version,
+        "sourceRef": {"kind": "HelmRepository", "name": "r"},
+    }
+    return obj("HelmRelease", "db", "helm.toolkit.fluxcd.io/v2", spec={"chart": {"spec": chart}})
+
+
+def git(*arguments):
+    who = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgsign=false")
+    subprocess.run(("git", *who, *arguments), check=True, capture_output=True)
+
+
+def put(files):
+    for name, content in (files if isinstance(files, dict) else {"k8s/all.yaml": files}).items():
+        path = Path(name)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.unlink(missing_ok=True)
+        if content is not None:
+            path.write_text(content if isinstance(content, str) else yaml.safe_dump_all(content))
+
+
+def commit(files):
+    put(files)
+    git("add", "-A")
+    git("commit", "--allow-empty", "-m", "change")
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    git("init", "-b", "main")
+
+    def run(*flags, base="main"):
+        code = main(
+            ["check", "k8s", f"--base={base}", "--steps=1", "--no-save", "--jobs=1", *flags]
+        )
+        printed = capsys.readouterr()
+        return code, printed.out or printed.err
+
+    return run
+
+
+@pytest.fixture
+def judge(run):
+    def judge(old, new, *flags):
+        commit(old)
+        put(new)
+        code, text = run("--format=json", *flags)
+        data = json.loads(text)
+        found = {e["id"]: e["severity"] for e in data["causes"] if e["severity"] != "note"}
+        return code, found, data["change"]
+
+    return judge
+
+
+def reading(name):
+    return {"envFrom": [{"configMapRef": {"name": name}}]}
+
+
+TWICE = {"env": [{"name": "A", "value": "1"}] * 2}
+
+FAULTS = {
+    "missing-dependency": ([idle()], [idle(**READS)]),
+    "upgrade-rejected": ([idle()], [workload(replicas=0, pods=TIERED, selector=TWO_LABELS)]),
+    "upgrade-removes-used-object": (
+        {"k8s/a/web.yaml": [idle(**READS)], "k8s/b/settings.yaml": [settings()]},
+        {"k8s/b/settings.yaml": None},
+    ),
+    "service-selects-no-pods": ([idle()], {"k8s/untracked.yaml": [LEFTOVER]}),
+}
+
+HARMLESS = {
+    "renamed file": (
+        [LEFTOVER, idle()],
+        {"k8s/all.yaml": None, "k8s/new/b.yaml": [idle(image="b:2"), LEFTOVER]},
+    ),
+    "renamed object": ([idle(**READS)], [idle("shop", **READS)]),
+    "hash suffix": ([idle(**reading("a-7b9cd2fgh4"))], [idle(**reading("a-kmt5689bcd"))]),
+    "old duplicate": ([idle(**TWICE)], [idle(image="b:2", **TWICE)]),
+    "removed together": ([settings(), idle(**READS), LEFTOVER], [LEFTOVER]),
+}
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_a_new_finding_that_stops_pods_or_traffic_is_an_error(name, judge):
+    assert judge(*FAULTS[name])[:2] == (1, {name: "error"})
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+def test_a_finding_of_the_base_does_not_fail(name, judge):
+    code, found, change = judge(*HARMLESS[name], "--strict", "--apply-with=server-side")
+    assert (code, found) == (0, {})
+    assert change["existing"]
+
+
+@pytest.mark.slow
+def test_only_what_depends_on_the_change_is_simulated(judge):
+    old, new = ([workload(), OTHER, budget(minAvailable=number)] for number in (1, 2))
+    code, found, change = judge(old, new)
+    assert (code, found) == (1, {"pdb-blocks-drain": "error"})
+    assert change["simulated"] == ["Deployment default/web"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "code", "part"),
+    [
+        ([INVALID, settings()], [INVALID, settings("2")], 0, "untouched"),
+        ([remote("1"), settings()], [remote("1"), settings("2")], 0, "untouched"),
+        ([remote("1"), settings()], [remote("2"), settings()], 3, "unread"),
+        ([remote("1"), settings()], [settings()], 3, "unread"),
+        ([INVALID], [service("broken", ports=[{"port": 0}], type="NodePort")], 3, "unread"),
+        ([settings(), idle(**READS)], [settings(1), idle(**READS)], 2, "unread"),
+        ([settings()], [settings(), settings("2")], 2, "unread"),
+        ({".gitignore": "k8s"}, [settings()], 3, "unread"),
+    ],
+)
+def test_unread_input_is_stated_and_a_change_to_it_never_passes(old, new, code, part, judge):
+    result, found, change = judge(old, new)
+    assert (result, found, len(change[part])) == (code, {}, 1)
+
+
+def test_the_merge_base_is_used_and_git_is_left_alone(run):
+    commit([LEFTOVER])
+    commit([settings()])
+    git("checkout", "-b", "topic", "HEAD^")
+    commit({"README.md": "text"})
+    put([LEFTOVER])  # a new timestamp, for which git diff would rewrite the index
+    before = {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
+    code, text = run()
+    assert code == 0
+    assert "the merge base with main" in text
+    assert "the change touches no manifest" in text
+    assert before == {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
+
+
+def test_a_base_that_cannot_be_found_is_bad_input(run, tmp_path, monkeypatch):
+    commit([settings()])
+    commit([settings("2")])
+    assert "did you mean 'main'" in run(base="mian")[1]
+    assert run(base="")[0] == 2
+    git("clone", "--depth=1", tmp_path.as_uri(), "shallow")
+    monkeypatch.chdir("shallow")
+    code, text = run(base="HEAD^")
+    assert code == 2
+    assert "fetch-depth: 0" in text
+
+
+def test_the_summary_keeps_names_as_text(run):
+    name = "x\n# a `b`` <img> [c](d) *e* @someone #1 www.example.com :smile:"
+    fields = {
+        "roleRef": {"kind": "Role", "name": name},
+        "subjects": [{"kind": "User", "name": "u"}],
+    }
+    commit([idle()])
+    put([idle(), obj("RoleBinding", "b", "rbac.authorization.k8s.io/v1", **fields)])
+    assert run("--summary=summary.md")[0] == 1
+    text = Path("summary.md").read_text()
+    assert text.startswith("### wavetank: failed, 1 new error\n")
+    (line,) = [
+        each
+        for each in MarkdownIt().parse(text)
+        if "needs" not in each.content and "all.yaml" in each.content
+    ]
+    assert "@someone" in line.content
+    assert {each.type for each in line.children} == {"text", "code_inline"}
+    plain = "".join(each.content for each in line.children if each.type == "text")
+    assert not any(each in plain for each in ("@", "#", "www.", ":smile:"))
+
+
+def chart(name, *objects):
+    return {
+        f"k8s/{name}/Chart.yaml": [{"apiVersion": "v2", "name": name, "version": "1.0.0"}],
+        f"k8s/{name}/templates/all.yaml": objects,
+    }
+
+
+@needs_helm
+@pytest.mark.slow
+def test_random_values_are_no_change_and_other_charts_are_not_rendered(judge):
+    secret = obj("Secret", "key", immutable=True, stringData={"a": "{{ randAlpha 9 }}"})
+    old = chart("a", secret, idle()) | chart("b", settings("{{ fail `rendered` }}"))
+    code, found, change = judge(old, chart("a", secret, idle(image="web:2")))
+    assert (code, found, change["untouched"]) == (0, {}, [])
+    assert change["edited"] == ["Deployment default/web"]
+
+
+@needs_helm
+@pytest.mark.slow
+def test_a_chart_that_stops_rendering_fails_and_deletes_nothing(judge):
+    code, found, change = judge(chart("a", idle()), chart("a", idle(image="{{ .No.such }}")))
+    assert (code, found, change["removed"]) == (2, {}, [])

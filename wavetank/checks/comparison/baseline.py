@@ -1,0 +1,155 @@
+"""Tells the findings that a change introduces from those of its base, and grades them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from attrs import evolve
+
+from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
+from wavetank.checks.locations import WORKLOAD_FIELDS, object_index
+from wavetank.checks.runner import CheckResult
+from wavetank.inventory.suppliers import THE_CLUSTER, declared_names, find_supplier
+from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests import Manifests
+
+REGRESSIONS = ("rollout-outage", "hpa-replicas-conflict", "webhook-deadlock")
+"""These stop pods or traffic for a while: a choice in a new workload, an error in a running one."""
+
+MIN_OUTSIDE_SECRETS = 3
+"""A base that lacks this many Secrets evidently creates its Secrets outside the repository."""
+
+_UNSTABLE = re.compile(r"-[24-9bcdfghkmt]{10}\b|\[\d+]")
+"""kustomize's hash suffixes, and positions in lists."""
+
+Identity = tuple[str, ...]
+
+
+class Baseline:
+    """The findings of the base, by identities that hold in both versions."""
+
+    def __init__(self, base: CheckResult, new: Manifests, renamed: Mapping[str, str]) -> None:
+        self._new, self._declared = new, declared_names(base.manifests)
+        self._words = dict(renamed)
+        for old, name in renamed.items():
+            for pair in zip(*(e.partition(" ")[2].split("/") for e in (old, name)), strict=False):
+                self._words.setdefault(*pair)
+        self._missing = {n for e in base.causes for n in (e.missing, self._rename(e.missing)) if n}
+        self._known: dict[Identity, set[ManifestFinding]] = {}
+        for finding in base.causes:
+            for kind, *names in (
+                e for own in _identities(finding, base.manifests).values() for e in own
+            ):
+                about, subject = names
+                for key in (
+                    (about, subject),
+                    (self._rename(about), subject),
+                    map(self._rename, names),
+                ):
+                    self._known.setdefault(_stable((kind, *key)), set()).add(finding)
+
+    def _rename(self, text: str) -> str:
+        return self._words.get(text) or re.sub(
+            r"[\w-]+", lambda word: self._words.get(word[0], word[0]), text
+        )
+
+    def _earlier(self, identities: Iterable[Identity]) -> set[ManifestFinding]:
+        return {old for each in identities for old in self._known.get(_stable(each), ())}
+
+    def newly_affected(self, finding: ManifestFinding) -> list[str]:
+        """Return the finding's objects for which the base has no such finding, or a milder one."""
+
+        def covers(old: ManifestFinding) -> bool:
+            """How sure it is that an object is missing varies with what else the input holds."""
+            is_worse = finding.weight.rank < old.weight.rank and not old.undecided
+            return (
+                not is_worse
+                or bool(old.missing)
+                or (old.type.is_blocking and old.story[0] == finding.story[0])
+            )
+
+        return [
+            name
+            for name, identities in _identities(finding, self._new).items()
+            if not any(map(covers, self._earlier(identities)))
+        ]
+
+    def has(self, finding: ManifestFinding) -> bool:
+        """Return whether the base has such a finding, of any severity, for all its objects."""
+        return all(map(self._earlier, _identities(finding, self._new).values()))
+
+    def introduced(
+        self, finding: ManifestFinding, among: Sequence[ManifestFinding]
+    ) -> ManifestFinding | None:
+        """Return the finding for the objects for which it is new, or None if there are none."""
+        names = self.newly_affected(finding)
+        if not names:  # a second fault can have the identity of the first
+            earlier = self._earlier([finding.identity])
+            is_more = 0 < len(earlier) < sum(e.identity == finding.identity for e in among)
+            return finding if is_more and all(e.story != finding.story for e in earlier) else None
+        if not finding.others or not finding.about:
+            return finding
+        story = [line for line in finding.story if not isinstance(line, SimilarObjects)]
+        if finding.about not in names:
+            story.append(f"the base has this already; the change extends it to {names[0]}")
+            finding = evolve(finding, about=names[0], mentions=(), field_path="", verified=())
+        others = [name for name in names if name != finding.about]
+        return evolve(finding, story=(*story, *describe_similar(others)))
+
+    def graded(self, finding: ManifestFinding, changed: Collection[str]) -> ManifestFinding:
+        """Return a new finding as an error if it stops pods or traffic.
+
+        ``changed``: the objects and unread releases that the change touches.
+        """
+        is_running = finding.about in self._declared
+        stops = finding.type.is_blocking or (is_running and finding.type.id in REGRESSIONS)
+        if not stops or finding.is_conditional or finding.about_nodes or finding.undecided:
+            return finding
+        if finding.missing in self._declared:
+            if finding.supplier and may_be_replaced(finding.missing, self._new, changed):
+                return finding
+            story = f"{finding.about} needs {finding.missing}, which the change removes"
+            fix = "restore it, or change the reference"
+            return evolve(finding, story=(story,), suggestion=fix, weight=Severity.WRONG)
+        if finding.weight is not Severity.WARNING:
+            return finding
+        secrets = sum(name.startswith("Secret ") for name in self._missing)
+        is_usual = finding.missing.startswith("Secret ") and secrets >= MIN_OUTSIDE_SECRETS
+        if finding.missing in self._missing and not finding.missing.endswith("/"):
+            why = "the base relies on it too, so the cluster probably has it"
+        elif is_usual and not is_running and not finding.meant:
+            why = "the base takes other Secrets from outside the repository too"
+        else:
+            return evolve(finding, weight=Severity.WRONG)
+        return evolve(finding, story=(*finding.story, why))
+
+
+def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool:
+    """Return whether the change may move an object to where it is not seen, such as an operator."""
+    touched = evolve(
+        new,
+        objects=(),
+        places=(),
+        resources=tuple(each for each in new.resources if each.title in changed),
+        unread=tuple(each for each in new.unread if each.title in changed),
+    )
+    return find_supplier(touched, name) not in ("", THE_CLUSTER)
+
+
+def _stable(identity: Iterable[str]) -> Identity:
+    return tuple(_UNSTABLE.sub("", part) for part in identity)
+
+
+def _identities(finding: ManifestFinding, manifests: Manifests) -> dict[str, list[Identity]]:
+    """Return the identities of the finding for each of its objects.
+
+    A simulated outage names a workload, or whichever of its Services or budgets failed first.
+    """
+    index, found = object_index(manifests), dict[str, list[Identity]]()
+    for kind, name, subject in sorted(finding.identities):
+        is_loose = finding.operation is not None or kind in WORKLOAD_FIELDS
+        obj = index.named(name) if is_loose else None
+        names = map(kind_and_key_of, filter(None, (obj, *index.workloads_behind(obj))))
+        found[name] = [(kind, each, subject) for each in (name, *names)]
+    return found

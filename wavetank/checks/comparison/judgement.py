@@ -1,0 +1,175 @@
+"""Checks both versions of one environment around what changes, and keeps the new findings."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from attrs import evolve
+
+from wavetank.checks.comparison.baseline import Baseline, may_be_replaced
+from wavetank.checks.comparison.pairing import Pair
+from wavetank.checks.comparison.scope import ChangeScope
+from wavetank.checks.fault_injection import restrict_hunt, run_hunt
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.formats import finding_of_counterexample
+from wavetank.checks.neighbourhood import Neighbourhoods, only
+from wavetank.checks.operations import OperationKind
+from wavetank.checks.rules import upgrades as types
+from wavetank.checks.rules.custom_kinds import UNKNOWN_PODS
+from wavetank.checks.rules.operations import TIMEOUT
+from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests
+from wavetank.checks.upgrade.plan import Upgrade, entries_of, plan_between
+from wavetank.checks.upgrade.releases import is_same, plan_releases
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.inventory.generated_secrets import SECRET_SOURCES
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.adapters import adapter_for
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.ordering import in_canonical_order
+from wavetank.runs.run import Run
+from wavetank.support.errors import BadInput
+from wavetank.traces.trace import Trace
+from wavetank.worlds import MANIFESTS_WORLD, layer_named
+
+MAX_DEPENDENTS = 10
+"""The most users of a changed ConfigMap or the like that are simulated. Static checks see all."""
+
+LIMITING_KINDS = ("Node ", "Namespace ", "ResourceQuota ", "LimitRange ")
+"""A change to one of these is simulated with all the workloads that it limits."""
+
+BASE_HUNTS = 3
+"""The hunts in which the base must not violate an invariant, before the change is blamed."""
+
+
+def judge_environment(
+    pair: Pair,
+    versions: tuple[Manifests, Manifests],
+    touched: Collection[str],
+    options: CheckOptions,
+    tool: str,
+) -> tuple[CheckResult, ChangeScope]:
+    """Return the result with only the new findings. ``touched``: the changed unread input."""
+    old, new = versions
+    new = _with_unreadable(old, new) if pair.is_upgrade else new
+    focus = _focus(pair, old, new)
+    upgrades = list(plan_releases(old, new, tool, is_narrow=True)) if pair.is_upgrade else []
+    # The upgrade rolls a new image out, and no other operation depends on the image.
+    operations = () if pair.is_routine and not options.is_custom else tuple(OperationKind)
+    try:
+        base = check_manifests(
+            old,
+            evolve(options, all_traces=False),
+            upgrades=[_unchanged(each, old) for each in upgrades],
+            focus=focus,
+            is_known=lambda finding: True,
+            inject_faults=False,
+            operations=operations,
+        )
+    except BadInput:  # the change may well be the repair
+        base, upgrades = options.empty_result(), []
+    if base.result.interrupted:
+        raise KeyboardInterrupt
+    baseline = Baseline(base, new, pair.renamed)
+    head = check_manifests(
+        new, options, upgrades=upgrades, focus=focus, is_known=baseline.has, operations=operations
+    )
+    workloads = (each.kind_and_key for each in all_pod_sources(head.manifests))
+    simulated = tuple(name for name in workloads if name in focus and not head.not_hunted)
+    changed = {*pair.changed, *touched}
+    found = [each for each in base.causes if each.is_a(TIMEOUT)]
+    existing = []
+    for each in head.causes:
+        is_untested = each.is_a(UNKNOWN_PODS) and each.about in changed and not simulated
+        if (own := each if is_untested else baseline.introduced(each, head.causes)) is None:
+            existing.append(each)
+        elif not (any(e.is_a(TIMEOUT) for e in found) and own.operation):  # the base may have it
+            found.append(_graded(own, baseline, new, changed))
+    remaining = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
+    is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)
+    resolved = [each for each in base.causes if is_complete and not remaining.has(each)]
+    traces = _new_counterexamples(head.result.traces, base, options)
+    scope = ChangeScope(
+        "",
+        simulated=simulated,
+        unmodelled=tuple(
+            each.title
+            for each in new.resources
+            if each.title in changed and not adapter_for(each.qualified_kind)
+            if each.qualified_kind not in SECRET_SOURCES
+        ),
+        existing=(
+            *(each for each in existing if each.weight is not Severity.NOTE),
+            *(finding_of_counterexample(e) for e in head.result.traces if e not in traces),
+        ),
+        resolved=tuple(each for each in resolved if each.weight.reaches(Severity.WARNING)),
+    )
+    causes = tuple(sorted(found, key=lambda each: each.weight.rank))
+    return evolve(head, causes=causes, result=evolve(head.result, traces=traces)), scope
+
+
+def _graded(
+    finding: ManifestFinding, baseline: Baseline, new: Manifests, changed: Collection[str]
+) -> ManifestFinding:
+    if finding.is_a(types.REMOVED_IN_USE) and may_be_replaced(finding.about, new, changed):
+        story = (*finding.story, "another part of the change may supply it")
+        return evolve(finding, story=story, weight=Severity.WARNING)
+    return baseline.graded(finding, changed)
+
+
+def _with_unreadable(old: Manifests, new: Manifests) -> Manifests:
+    """Keep the old version of what can no longer be read, which is not deleted."""
+    lost = {each.title for each in new.unread}
+    lost -= {place.release for place in new.places}
+    present = {*map(kind_and_key_of, new.objects), *(each.title for each in new.resources)}
+
+    def is_lost(name: str, place: SourceLocation) -> bool:
+        return name not in present and bool(lost & {name, place.release, f"file {place.file}"})
+
+    kept = only(old, {name for name, each in entries_of(old).items() if is_lost(name, each.place)})
+    resources = (*new.resources, *(e for e in old.resources if is_lost(e.title, e.place)))
+    objects, places = (*new.objects, *kept.objects), (*new.places, *kept.places)
+    return in_canonical_order(evolve(new, objects=objects, places=places, resources=resources))
+
+
+def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
+    """Return the changed objects, with what depends on them or goes with them in either version."""
+    before, after = entries_of(old), entries_of(new)
+    changed = {n for n in before.keys() | after.keys() if not is_same(before.get(n), after.get(n))}
+    changed |= pair.changed | pair.orphans
+    indexes, found = (Neighbourhoods(old), Neighbourhoods(new)), set(changed)
+    for index in indexes:
+        found |= index.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})
+        found.update(sorted(index.dependents(changed) - changed)[:MAX_DEPENDENTS])
+    for index in (*indexes, *indexes):
+        found = index.around(found)
+    return found
+
+
+def _unchanged(upgrade: Upgrade, old: Manifests) -> Upgrade:
+    """Return the upgrade of the base to itself, which shows what any change would run into."""
+    same = plan_between(old, old, upgrade.tool, release=upgrade.release, members=upgrade.members)
+    return evolve(same, simulated=upgrade.simulated)
+
+
+def _new_counterexamples(
+    traces: Sequence[Trace], base: CheckResult, options: CheckOptions
+) -> tuple[Trace, ...]:
+    """Drop the violations that the base shows too, after the same steps or in further hunts."""
+    if not traces or not all_pod_sources(Manifests(base.config.objects)):
+        return tuple(traces)
+    layer, left = layer_named(MANIFESTS_WORLD), []
+    config, _ = restrict_hunt(base.config, options.conditions.restrictions, None)
+    for trace in traces:
+        invariants = [each for each in invariants_for(layer) if each.name == trace.invariant]
+        run = Run(layer, config, Checker.of(layer, invariants))
+        if not (run.findings or run.follow(trace.actions) or run.settle()):
+            left.append(trace)
+    budget = evolve(options, budget=None).limit if options.limit.seconds else options.limit
+    for seed in range(options.seed, options.seed + BASE_HUNTS):
+        if left and (
+            again := run_hunt(config, budget, seed, options.on_progress, options.is_custom)
+        ):
+            left = [e for e in left if all(e.invariant != old.invariant for old in again.traces)]
+    return tuple(left)

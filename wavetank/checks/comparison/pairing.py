@@ -1,0 +1,164 @@
+"""Matches each environment with its old version, and each renamed object with its old name."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from functools import cached_property
+
+from attrs import evolve, frozen
+
+from wavetank.manifests.documents import Document
+from wavetank.manifests.repository import Environment, Release, Repository
+from wavetank.support.differences import differences
+
+MIN_LIKENESS = 0.6
+"""The share of their words that two objects have in common if one is the other, renamed."""
+
+_ROUTINE_FIELD = re.compile(r"\.image$|(helm\.sh/chart|kubernetes\.io/version)$|\.checksum[/-]")
+"""The fields of a new version that no other release can depend on."""
+
+
+@frozen(eq=False)
+class Pair:
+    """Two versions of an environment.
+
+    ``is_upgrade``: if False, ``new`` is added, and ``old`` is only the one that it resembles.
+    """
+
+    old: Environment
+    new: Environment
+    is_upgrade: bool = True
+
+    @cached_property
+    def before(self) -> dict[str, Document]:
+        """The old objects by kind and key."""
+        return _documents(self.old.releases)
+
+    @cached_property
+    def after(self) -> dict[str, Document]:
+        """The new objects by kind and key."""
+        return _documents(self.new.releases)
+
+    @cached_property
+    def removed(self) -> set[str]:
+        """The objects that the change removes, as opposed to making them unreadable."""
+        unread = {each.title for each in Repository((self.new,)).unread}
+        unread -= {each.name for each in self.new.releases if each.documents}
+        return {
+            name
+            for name, each in self.before.items()
+            if self.is_upgrade and name not in self.after
+            if unread.isdisjoint((name, each.place.release, f"file {each.place.file}"))
+        }
+
+    @cached_property
+    def added(self) -> set[str]:
+        """The objects that the change adds."""
+        return self.after.keys() - (self.before.keys() if self.is_upgrade else ())
+
+    @cached_property
+    def changed(self) -> set[str]:
+        """The objects that the change adds, edits, repeats or removes."""
+        old, new = _texts(self.old), _texts(self.new)
+        return self.added | self.removed | {name for name in new if old.get(name) != new[name]}
+
+    @cached_property
+    def orphans(self) -> set[str]:
+        """The objects that name one which the change removes from a neighbouring environment."""
+        near = _documents(self.old.neighbours)
+        gone = near.keys() - _documents(self.new.neighbours).keys() - self.after.keys()
+        names = {f'"{near[each].name}"' for each in gone}
+        return {name for name, each in self.after.items() if any(n in each.text for n in names)}
+
+    @property
+    def is_routine(self) -> bool:
+        """Whether nothing but images and version labels changes."""
+        old, new = ({each.name for each in env.releases} for env in (self.old, self.new))
+        return not (self.added or self.removed or old != new) and all(
+            _ROUTINE_FIELD.search(path)
+            for name in self.changed
+            for path, _, _ in differences(
+                "", self.before[name].item.plain(), self.after[name].item.plain()
+            )
+        )
+
+    @cached_property
+    def renamed(self) -> dict[str, str]:
+        """The new kind and key of each object whose name or namespace has changed."""
+        gone = {n: _words(d) for n, d in self.before.items() if n not in self.after}
+        come = {n: _words(d) for n, d in self.after.items() if n not in self.before}
+        scores = [
+            (len(a & b) / len(a | b) + (self.before[old].name == self.after[new].name), old, new)
+            for old, a in gone.items()
+            for new, b in come.items()
+            if self.before[old].kind == self.after[new].kind
+        ]
+        found: dict[str, str] = {}
+        for score, old, new in sorted(scores, reverse=True):
+            if score >= MIN_LIKENESS and old not in found and new in come:
+                del come[new]
+                found[old] = new
+        return found
+
+
+def _words(document: Document) -> set[str]:
+    return set(re.findall(r"\w+", document.text))
+
+
+def _documents(releases: tuple[Release, ...]) -> dict[str, Document]:
+    return {each.title: each for release in releases for each in release.documents}
+
+
+def _texts(environment: Environment) -> dict[str, list[str]]:
+    found: dict[str, list[str]] = {}
+    for each in (each for release in environment.releases for each in release.documents):
+        found.setdefault(each.title, []).append(each.text)
+    return {name: sorted(texts) for name, texts in found.items()}
+
+
+def _features(environment: Environment) -> set[object]:
+    documents = _documents(environment.releases).values()
+    names = (each.name for each in environment.releases if each.documents or each.tool)
+    return {*names, *(f for d in documents for f in (d.title, d.text, (d.kind, d.name)))}
+
+
+def pair_environments(old: Repository, new: Repository) -> Iterator[Pair]:
+    """Yield a pair for each new environment, and one with an empty new side for each removed."""
+    features = {each: _features(each) for each in (*old.environments, *new.environments)}
+
+    def likeness(pair: tuple[Environment, Environment]) -> float:
+        a, b = (features[each] for each in pair)
+        return len(a & b) / max(len(a | b), 1) + (pair[0].name == pair[1].name)
+
+    every = [(a, b) for a in old.environments for b in new.environments]
+    ranked = sorted(filter(likeness, every), key=likeness, reverse=True)
+    partners: dict[Environment, Environment] = {}
+    for a, b in ranked:
+        if b not in partners and a not in partners.values():
+            partners[b] = a
+    was, now = _unique_releases(old), _unique_releases(new)
+
+    def regrouped(before: Environment, after: Environment) -> Environment:
+        """A new root can move others to another environment, which changes nothing in them."""
+        had, has = ({each.name for each in env.releases} for env in (before, after))
+        kept = (each for each in before.releases if each.name in has or each.name not in now)
+        return evolve(before, releases=(*kept, *(was[n] for n in sorted(has - had) if n in was)))
+
+    for each in new.environments:
+        before = regrouped(partners.get(each, evolve(each, releases=())), each)
+        model = next((a for a, b in ranked if b is each), before)
+        yield Pair(before, each) if before.releases else Pair(model, each, is_upgrade=False)
+    for each in (each for each in old.environments if each not in partners.values()):
+        nothing = Environment(each.name, ())
+        yield Pair(regrouped(each, nothing), nothing)
+
+
+def _unique_releases(repository: Repository) -> dict[str, Release]:
+    """Return the releases that are named after a path, and so are the same in any environment."""
+    return {
+        each.name: each
+        for environment in repository.environments
+        for each in environment.releases
+        if each.name.partition(" ")[0] in ("directory", "kustomization", "chart")
+    }

@@ -1,0 +1,144 @@
+"""Reads the base revision from Git. The work tree, the index and the refs are never written."""
+
+from __future__ import annotations
+
+import io
+import os
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from attrs import frozen
+
+from wavetank.manifests.repository.workspace import git_root
+from wavetank.support.errors import BadInput, did_you_mean
+
+ABSENT, LINK, SUBMODULE = "000000", "120000", "160000"
+"""Git's file modes."""
+
+_DEEPEN = "this clone is shallow: run git fetch --unshallow, or check out with fetch-depth: 0"
+
+
+@frozen
+class Revision:
+    """The ``commit`` at which HEAD left ``ref``, in the work tree at ``root``.
+
+    - ``is_tip``: whether ``ref`` names that commit itself.
+    - ``files``: its content of each file that differs on disk, as ``FileTree`` takes it.
+    - ``unknown``: the changed submodules whose old commit is not available.
+    """
+
+    root: str
+    ref: str
+    commit: str
+    is_tip: bool
+    files: dict[str, bytes | str | None]
+    unknown: tuple[str, ...]
+
+    def __str__(self) -> str:
+        short = self.commit[:8]
+        if not self.is_tip:
+            return f"{short} (the merge base with {self.ref})"
+        return short if self.commit.startswith(self.ref) else f"{self.ref} ({short})"
+
+    def ignored(self, paths: Iterable[str]) -> list[str]:
+        """Return the paths that Git ignores, and of which it therefore has no old version."""
+        listed = _names(_git(self.root, "ls-files", "-zoi", "--exclude-standard", "--directory"))
+        starts = tuple(f"{Path(self.root, name)}/" for name in listed)
+        return [path for path in paths if f"{os.path.realpath(path)}/".startswith(starts)]
+
+
+def read_revision(paths: Sequence[str], ref: str) -> Revision:
+    """Return the merge base of ``ref`` and HEAD in the paths' repository. Raises ``BadInput``."""
+    root = _common_root(paths)
+    is_shallow = _git(root, "rev-parse", "--is-shallow-repository").strip() == b"true"
+    tip = "" if ref.startswith("-") else _commit(root, "rev-parse", "--verify", f"{ref}^{{commit}}")
+    if not tip:
+        known = os.fsdecode(_git(root, "for-each-ref", "--format=%(refname:short)")).split()
+        remote = [name for name in known if name.endswith(f"/{ref}")]
+        hint = f"; did you mean {remote[0]!r}?" if remote else did_you_mean(ref, known)
+        fix = _DEEPEN if is_shallow else "name a branch, tag or commit, and fetch it first"
+        raise BadInput(f"--base: {ref!r} is no commit of {root}; {fix}{hint}")
+    commit = _commit(root, "merge-base", tip, "HEAD")
+    if not commit:
+        fix = _DEEPEN if is_shallow else "name the branch that this one was started from"
+        raise BadInput(f"--base: {ref!r} and HEAD have no common ancestor; {fix}")
+    unknown: list[str] = []
+    files = _old_files(root, commit, unknown)
+    return Revision(root, ref, commit, commit == tip, files, tuple(unknown))
+
+
+def _common_root(paths: Sequence[str]) -> str:
+    roots = {path: "" if path == "-" else git_root(os.path.realpath(path)) for path in paths}
+    for path, root in roots.items():
+        if not root:
+            name = "standard input" if path == "-" else path
+            raise BadInput(f"--base: {name} is not in a Git work tree; use --from OLD instead")
+        if root != roots[paths[0]]:
+            raise BadInput(f"--base: {paths[0]} and {path} are in different Git repositories")
+    return roots[paths[0]]
+
+
+def _old_files(root: str, commit: str, unknown: list[str]) -> dict[str, bytes | str | None]:
+    untracked = _names(_git(root, "ls-files", "-z", "--others", "--exclude-standard"))
+    files: dict[str, bytes | str | None] = {str(Path(root, name)): None for name in untracked}
+    fields, blobs = _differences(root, commit), []
+    for header, name in zip(fields[::2], fields[1::2], strict=True):
+        path, (mode, _, old, *_) = str(Path(root, name)), header[1:].split()
+        if mode == ABSENT:
+            files[path] = None
+        elif mode != SUBMODULE:
+            blobs.append((path, mode, old))
+        elif git_root(path) == path and _commit(path, "rev-parse", f"{old}^{{commit}}"):
+            files |= _old_files(path, old, unknown)
+        else:
+            unknown.append(path)
+    wanted = "".join(f"{old}\n" for _, _, old in blobs).encode()
+    stream = io.BytesIO(_git(root, "cat-file", "--batch", given=wanted))
+    for path, mode, _ in blobs:
+        size = stream.readline().split()[-1]
+        if not size.isdigit():
+            raise BadInput(f"--base: this clone lacks {path} at {commit[:8]}; fetch that commit")
+        content = stream.read(int(size) + 1)[:-1]
+        files[path] = os.fsdecode(content) if mode == LINK else content
+    return files
+
+
+def _differences(root: str, commit: str) -> list[str]:
+    """Return the fields of ``git diff --raw``. It refreshes the index, so it gets a copy."""
+    index = os.fsdecode(_git(root, "rev-parse", "--git-path", "index")).removesuffix("\n")
+    with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
+        with suppress(FileNotFoundError):
+            shutil.copy2(Path(root, index), f"{folder}/index")
+        flags = ("--raw", "-z", "--no-renames", "--no-abbrev", "--ignore-submodules=untracked")
+        return _names(_git(root, "diff", *flags, commit, "--", GIT_INDEX_FILE=f"{folder}/index"))
+
+
+def _names(output: bytes) -> list[str]:
+    return [os.fsdecode(each) for each in output.split(b"\0") if each]
+
+
+def _commit(root: str, *arguments: str) -> str:
+    """Return the commit that a command prints, or "" if it fails."""
+    try:
+        return _git(root, *arguments).decode().strip()
+    except BadInput:
+        return ""
+
+
+def _git(root: str, *arguments: str, given: bytes = b"", **variables: str) -> bytes:
+    of_hook = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
+    env = {name: value for name, value in os.environ.items() if name not in of_hook}
+    env |= {"GIT_OPTIONAL_LOCKS": "0", "GIT_TERMINAL_PROMPT": "0", **variables}
+    command = ("git", "-C", root, *arguments)
+    try:
+        done = subprocess.run(command, input=given, env=env, capture_output=True, check=False)
+    except (OSError, ValueError) as error:
+        raise BadInput(f"--base needs git, which cannot be run: {error}") from None
+    if done.returncode:
+        message = " ".join(done.stderr.decode(errors="replace").split())
+        raise BadInput(f"--base: git {arguments[0]} failed: {message}")
+    return done.stdout

@@ -1,0 +1,130 @@
+"""``wavetank check --base``: judges each environment that a change affects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from attrs import evolve, fields, frozen
+
+from wavetank.checks.comparison.judgement import judge_environment
+from wavetank.checks.comparison.pairing import Pair
+from wavetank.checks.comparison.revision import Revision, read_revision
+from wavetank.checks.comparison.scope import ChangeScope
+from wavetank.checks.comparison.unread import (
+    is_touched,
+    judge_touched,
+    removed_unread,
+    without_history,
+)
+from wavetank.checks.comparison.versions import Versions
+from wavetank.checks.environments import merge_results, prepare
+from wavetank.checks.findings import Severity
+from wavetank.checks.runner import CheckOptions, CheckResult
+from wavetank.manifests.repository import Environment, Renderer, Repository
+from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.support.deadlines import time_limit
+
+
+def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str) -> CheckResult:
+    """Return what the work tree introduces since it left ``ref``. Raises ``BadInput``.
+
+    The result lists as unread only what the change touches, and counts only simulated workloads.
+    """
+    revision = read_revision(options.paths, ref)
+    with time_limit(options.limit.seconds) as reading:
+        versions = Versions(options.paths, revision, renderer.options, renderer.on_progress)
+    if reading.passed:
+        why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
+        return options.empty_result(why)
+    versions.new.require_manifests(options.paths)
+    comparison = _Comparison(versions, revision, options, renderer, tool)
+    checked = comparison.run()
+    lacks = any(each.missing and each.weight is not Severity.NOTE for each in checked.causes)
+    if lacks and not checked.result.interrupted and versions.render(versions.new.environments):
+        checked = comparison.run()  # an unchanged chart may supply what seems to be missing
+    return checked
+
+
+@frozen
+class _Comparison:
+    versions: Versions
+    revision: Revision
+    options: CheckOptions
+    renderer: Renderer
+    tool: str
+
+    def run(self) -> CheckResult:
+        """Judge all environments. An interrupt keeps the results so far."""
+        options, results, is_interrupted = self.options, list[tuple[str, CheckResult]](), False
+        unknown = tuple(without_history(options.paths, self.versions.new, self.revision))
+        scopes = [ChangeScope("", unread=unknown), *map(_objects_of, self.versions.pairs)]
+        try:
+            for pair in self.versions.pairs:
+                scopes += self._judge(pair, results)
+                if any(each.result.interrupted for _, each in results):
+                    break
+        except KeyboardInterrupt:
+            is_interrupted = True
+        scope = _merged(str(self.revision), scopes)
+        merged = merge_results(results) if results else options.empty_result()
+        return evolve(
+            merged,
+            manifests=evolve(merged.manifests, unread=scope.unread, passed_over=()),
+            result=evolve(merged.result, interrupted=merged.result.interrupted or is_interrupted),
+            not_hunted=merged.not_hunted if any(r.not_hunted for _, r in results) else "",
+            workloads=len(scope.simulated),
+            change=scope,
+        )
+
+    def _judge(self, pair: Pair, results: list[tuple[str, CheckResult]]) -> Iterator[ChangeScope]:
+        if not (pair.changed or pair.orphans) or not pair.new.releases:
+            yield self._unread(pair, Repository((pair.old,)).unread, Repository((pair.new,)).unread)
+            return
+        self.renderer.on_progress(f"checking the change to {pair.new.name}")
+        old, new = prepare(pair.old), prepare(pair.new)
+        yield (unread := self._unread(pair, old.unread, new.unread))
+        touched = {each.title for each in (*unread.unread, *unread.excluded)}
+        result, scope = judge_environment(pair, (old, new), touched, self.options, self.tool)
+        results.append((pair.new.name, result))
+        yield scope
+
+    def _unread(self, pair: Pair, old: Sequence[Unread], new: Sequence[Unread]) -> ChangeScope:
+        versions = self.versions
+        loose = [each for each in versions.old.unread if not each.place.release]
+        before = [*(old if pair.is_upgrade else ()), *loose]
+        touched, untouched = list(removed_unread(pair, versions.new)), []
+        for each in (each for each in new if not versions.is_deferred(each)):
+            if is_touched(each, before, self.revision):
+                touched.append(judge_touched(each, before, pair))
+            else:
+                untouched.append(each)
+        return ChangeScope(
+            "",
+            unread=tuple(each for each in touched if each.obstacle is not Obstacle.EXCLUDED),
+            excluded=tuple(each for each in touched if each.obstacle is Obstacle.EXCLUDED),
+            untouched=tuple(untouched),
+        )
+
+
+def _objects_of(pair: Pair) -> ChangeScope:
+    def releases(environment: Environment, names: set[str]) -> set[str]:
+        return {r.name for r in environment.releases if any(d.title in names for d in r.documents)}
+
+    changed = releases(pair.new, pair.changed) | releases(pair.old, pair.removed)
+    return ChangeScope(
+        "",
+        added=tuple(sorted(pair.added)),
+        edited=tuple(sorted(pair.changed - pair.added - pair.removed)),
+        removed=tuple(sorted(pair.removed)),
+        releases=tuple(sorted(changed)),
+    )
+
+
+def _merged(base: str, scopes: Sequence[ChangeScope]) -> ChangeScope:
+    def distinct(unread: Iterable[Unread]) -> tuple[Unread, ...]:
+        return tuple({(each.title, each.reason): each for each in unread}.values())
+
+    names = [each.name for each in fields(ChangeScope) if each.name != "base"]
+    parts = {name: tuple(e for scope in scopes for e in getattr(scope, name)) for name in names}
+    parts |= {name: distinct(parts[name]) for name in ("unread", "excluded", "untouched")}
+    return ChangeScope(base, **parts)

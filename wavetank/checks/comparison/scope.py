@@ -1,0 +1,107 @@
+"""What a comparison covered, and what it left out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import asdict, frozen
+
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests.unread import Obstacle, Unread
+
+MAX_NAMES = 3
+
+
+@frozen
+class ChangeScope:
+    """The change from ``base``. Objects are listed once for each environment.
+
+    - ``added``, ``edited``, ``removed``: its objects, and ``releases``: theirs.
+    - ``simulated``: the workloads that were simulated, because they change or depend on a change.
+    - ``unmodelled``: its objects whose effects wavetank cannot simulate.
+    - ``unread``: what it touches that could not be read. ``excluded``: the same, by choice.
+    - ``untouched``: what could not be read either, but is the same in the base.
+    - ``existing``, ``resolved``: the findings of the base that remain, and those that are gone.
+    """
+
+    base: str
+    added: tuple[str, ...] = ()
+    edited: tuple[str, ...] = ()
+    removed: tuple[str, ...] = ()
+    releases: tuple[str, ...] = ()
+    simulated: tuple[str, ...] = ()
+    unmodelled: tuple[str, ...] = ()
+    unread: tuple[Unread, ...] = ()
+    excluded: tuple[Unread, ...] = ()
+    untouched: tuple[Unread, ...] = ()
+    existing: tuple[ManifestFinding, ...] = ()
+    resolved: tuple[ManifestFinding, ...] = ()
+
+    @property
+    def why_empty(self) -> str:
+        """Why there was nothing to check, or "" if there was something."""
+        if self.added or self.edited or self.removed or self.unread:
+            return ""
+        return f"the change touches {'only excluded input' if self.excluded else 'no manifest'}"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return it as JSON data."""
+
+        def encode(item: str | Unread | ManifestFinding) -> Any:
+            if isinstance(item, ManifestFinding):
+                return {"id": item.type.id, "severity": item.weight.label, "about": item.about}
+            return item if isinstance(item, str) else {"name": item.title, "reason": item.reason}
+
+        lists = asdict(self, recurse=False)
+        return {"base": lists.pop("base")} | {k: list(map(encode, v)) for k, v in lists.items()}
+
+    def lines(self) -> Iterator[tuple[str, str]]:
+        """Yield a label and a statement for each part of a report."""
+        yield "compared with", self.base
+        objects = ("added", self.added), ("edited", self.edited), ("removed", self.removed)
+        if counts := ", ".join(f"{len(names):,} {verb}" for verb, names in objects if names):
+            yield "objects", f"{counts}, in {name_some(self.releases)}"
+            workloads = format_count(len(self.simulated), "workload")
+            what = (
+                f"the upgrade, with {workloads} ({name_some(self.simulated)})"
+                if self.simulated
+                else "no workload"
+            )
+            yield "simulated", what
+        invalid = [each for each in self.untouched if each.obstacle is Obstacle.INVALID]
+        for label, names in (
+            ("changed, but its kind is not simulated", self.unmodelled),
+            ("changed, but excluded", [each.title for each in self.excluded]),
+            (
+                "invalid, but not changed",
+                [f"{e.title} ({e.place.file}:{e.place.line})" for e in invalid],
+            ),
+            ("not read, and not changed", [e.title for e in self.untouched if e not in invalid]),
+        ):
+            if names:
+                yield label, name_some(names)
+        for label, findings in (
+            ("resolved", self.resolved),
+            ("already in the base", self.existing),
+        ):
+            if counts := ", ".join(count_by_severity([each.weight for each in findings])):
+                ranked = sorted(findings, key=lambda each: each.weight.rank)
+                yield label, f"{counts} ({name_some([each.type.id for each in ranked])})"
+
+
+def count_by_severity(weights: Sequence[Severity], adjective: str = "") -> Iterator[str]:
+    """Yield counts such as ``2 errors``."""
+    for severity in Severity:
+        if number := weights.count(severity):
+            yield format_count(
+                number, adjective + severity.label + " result" * (not severity.is_decided)
+            )
+
+
+def name_some(names: Sequence[str]) -> str:
+    """Return the first few distinct names, and the number of the others."""
+    names = list(dict.fromkeys(names))
+    more = len(names) - MAX_NAMES
+    return ", ".join(names[:MAX_NAMES]) + f" and {more:,} more" * (more > 0)

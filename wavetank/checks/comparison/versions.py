@@ -1,0 +1,126 @@
+"""Reads both versions of a repository, and renders an unchanged chart only if it can matter."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.comparison.pairing import Pair, pair_environments
+from wavetank.checks.comparison.revision import Revision
+from wavetank.manifests.documents import Document, digest_of, relocate
+from wavetank.manifests.file_tree import FileTree
+from wavetank.manifests.repository import (
+    Environment,
+    ReadOptions,
+    Release,
+    Renderer,
+    Repository,
+    read_repository,
+)
+from wavetank.manifests.repository.renderer import NotRendered
+from wavetank.manifests.unread import Obstacle, Unread
+
+_DEPLOYS = re.compile(rb"toolkit\.fluxcd\.io/v|kind\W+Application")
+_RANDOM = re.compile(rb"\{\{[^}]*\b(rand[A-Z]|gen[A-Z]|uuidv4|now\b|htpasswd|bcrypt)")
+
+
+class _LazyRenderer(Renderer):
+    """Skips the charts that ``is_wanted`` rejects, by the digest of their input.
+
+    Such a release is unread, and its ``fix`` is that digest. Those in ``again`` are rendered anew.
+    """
+
+    def __init__(self, options: ReadOptions, on_progress: Callable[[str], None]) -> None:
+        super().__init__(options, on_progress)
+        self.is_wanted: Callable[[str], bool] = lambda key: False
+        self.seen, self.random, self.again = set[str](), set[str](), set[str]()
+
+    def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
+        if command[0] == "helm" and not any(map(_DEPLOYS.search, files.values())):
+            key = digest_of(*command, *(part for each in sorted(files.items()) for part in each))
+            self.seen.add(key)
+            if not self.is_wanted(key):
+                raise NotRendered("it is unchanged", key, Obstacle.EXCLUDED)
+            if any(name.endswith(".tgz") or _RANDOM.search(e) for name, e in files.items()):
+                self.random.add(key)
+            files = {**files, "again": b""} if key in self.again else files
+        return super().render(files, command)
+
+
+class Versions:
+    """The ``old`` and the ``new`` repository, and their environments in ``pairs``."""
+
+    def __init__(
+        self,
+        paths: Sequence[str],
+        revision: Revision,
+        options: ReadOptions,
+        on_progress: Callable[[str], None],
+    ) -> None:
+        self._paths, self._tree = paths, FileTree(revision.files)
+        self._renderer = renderer = _LazyRenderer(options, on_progress)
+        self.old, before = self._read(self._tree), renderer.seen
+        renderer.is_wanted = lambda key: key not in before
+        self.new, after = self._read(None), renderer.seen
+        self._deferred, self._replaced = before & after, before - after
+        renderer.is_wanted = lambda key: key not in self._deferred
+        self._pair(self._read(self._tree) if self._replaced else self.old)
+        is_deleting = any(each.removed for each in self.pairs)
+        involved = [e for pair in self.pairs if not pair.is_routine for e in (pair.old, pair.new)]
+        self.render((*involved, *self.new.environments) if is_deleting else involved)
+
+    def is_deferred(self, unread: Unread) -> bool:
+        """Return whether this is an unchanged chart that was not worth rendering."""
+        return unread.fix in self._deferred
+
+    def render(self, environments: Iterable[Environment]) -> bool:
+        """Render the deferred charts of these environments. Return whether there were any."""
+        unread = Repository(tuple(environments)).unread
+        if keys := {each.fix for each in unread if self.is_deferred(each)}:
+            self._deferred -= keys
+            self.new = self._read(None)
+            self._pair(self._read(self._tree))
+        return bool(keys)
+
+    def _read(self, tree: FileTree | None) -> Repository:
+        self._renderer.seen = set()
+        return read_repository(self._paths, self._renderer, tree)
+
+    def _pair(self, old: Repository) -> None:
+        """A value that differs between two renderings of the old version is no change."""
+        self.old, renderer = old, self._renderer
+        self.pairs = list(pair_environments(old, self.new))
+        if any(each.changed for each in self.pairs) and renderer.random & self._replaced:
+            renderer.again = renderer.random & self._replaced
+            twins = pair_environments(self._read(self._tree), self.new)
+            renderer.again = set()
+            by_name = {each.new.name: each for each in twins}
+            self.pairs = [_without_chance(e, by_name.get(e.new.name, e)) for e in self.pairs]
+
+
+def _without_chance(pair: Pair, twin: Pair) -> Pair:
+    def steady(document: Document) -> Document:
+        again, new = twin.before.get(document.title), pair.after.get(document.title)
+        if again is None or new is None or again.text == document.text:
+            return document
+        data = _steady(*(each.item.plain() for each in (document, again, new)))
+        return Document(relocate(data, document.item, document.item.line), document.place)
+
+    def of_release(release: Release) -> Release:
+        return evolve(release, documents=tuple(map(steady, release.documents)))
+
+    return evolve(pair, old=evolve(pair.old, releases=tuple(map(of_release, pair.old.releases))))
+
+
+def _steady(old: Any, again: Any, new: Any) -> Any:
+    """Return ``old`` with the values of ``new`` wherever it differs from ``again``."""
+    if old == again or not type(old) is type(again) is type(new):
+        return old
+    if isinstance(old, dict):
+        return {key: _steady(value, again.get(key), new.get(key)) for key, value in old.items()}
+    if isinstance(old, list):
+        return list(map(_steady, old, again, new)) if len(old) == len(again) == len(new) else old
+    return new

@@ -1,0 +1,93 @@
+"""The result of ``check`` as a short Markdown summary for a pull request."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from wavetank.checks.comparison.scope import count_by_severity, name_some
+from wavetank.checks.finding_types import finding_type
+from wavetank.checks.findings import Severity
+from wavetank.checks.formats import ReportEntry, report_entries
+from wavetank.checks.locations import format_location
+from wavetank.checks.runner import CheckResult
+from wavetank.checks.scope import format_scope
+from wavetank.invariants.plurals import format_count
+from wavetank.support.log_commands import escape_log_commands
+
+MAX_TYPES, MAX_PER_TYPE, MAX_CHARS = 8, 3, 600
+"""The most types of finding, findings of each, and characters of one statement."""
+
+_PLAIN_WORD = re.compile(r"(?!.*(www\.|gh-\d))[a-z0-9(),.;'\"%/=?-]+:?", re.IGNORECASE)
+_HEADLINES = {"skipped-input": "Could not be read", "invalid-document": "Invalid manifest"}
+
+
+def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> str:
+    """Return the verdict, the findings with their fixes, and what was and was not covered."""
+    entries = sorted(report_entries(checked), key=lambda each: each.weight.rank)
+    lowest = Severity.NOTE if fail_on is Severity.NOTE else Severity.WARNING
+    groups: dict[tuple[str, Severity], list[ReportEntry]] = {}
+    for each in entries:
+        groups.setdefault((each.name, each.weight), []).append(each)
+    shown = [group for group in groups.values() if group[0].weight.rank <= lowest.rank][:MAX_TYPES]
+    lines = [f"### wavetank: {_verdict(checked, entries, fail_on)}", ""]
+    for group in shown:
+        lines += (*_format_group(group), "")
+    for group in list(groups.values())[len(shown) :]:
+        names = name_some([each.about for each in group if each.about])
+        lines.append(f"- {_heading(group[0])}" + f": {_text(names)}" * bool(names))
+    lines += ["", "**Coverage**", ""][not lines[-1] :]
+    lines += (f"- {label.capitalize()}: {_text(text)}" for label, text in _coverage(checked))
+    return escape_log_commands("\n".join(lines))
+
+
+def _verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Severity) -> str:
+    new = "new " * (checked.change is not None)
+    weights = [each.weight for each in entries if each.weight.is_decided]
+    counts = list(count_by_severity(weights, new))
+    if any(each.reaches(fail_on) for each in weights):
+        return f"failed, {', '.join(counts)}"
+    if checked.is_undecided or checked.result.interrupted:
+        return f"undecided, part of the {'change' if new else 'input'} was not checked"
+    empty = checked.change and checked.change.why_empty
+    return empty or ", ".join((f"no {new}errors", *counts))
+
+
+def _heading(entry: ReportEntry) -> str:
+    headline = _HEADLINES.get(entry.name) or finding_type(entry.name).headline
+    return f"{entry.weight.label.capitalize()}: {_text(headline)}"
+
+
+def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
+    yield f"**{_heading(entries[0])}** ({_code(finding_type(entries[0].name).id)})"
+    yield ""
+    for each in entries[:MAX_PER_TYPE]:
+        where = format_location(each.place, with_template=False) if each.place else "input"
+        story = "; ".join(line.rstrip(":") for line in each.story or each.lines[:1] if line)
+        yield f"- {_code(where)}: {_text(story)}"
+        yield f"  - Fix{' (tried, and it works)' * each.is_verified}: {_text(each.fix)}"
+    if rest := entries[MAX_PER_TYPE:]:
+        yield f"- And {len(rest):,} more: {_text(name_some([each.about for each in rest]))}"
+
+
+def _coverage(checked: CheckResult) -> Iterator[tuple[str, str]]:
+    yield from checked.change.lines() if checked.change else [("input", format_scope(checked))]
+    if checked.days.tried:
+        yield "operations", f"{checked.days}" + ", on generated nodes" * checked.made_up
+    if (hunt := checked.result).episodes:
+        yield "fault injection", f"{format_count(hunt.steps, 'step')}, seed {hunt.seed}"
+    yield from (("not checked", each) for each in checked.gaps)
+    if checked.accepted:
+        yield "accepted", name_some([f"{e.type.id} for {e.about}" for e in checked.accepted])
+
+
+def _text(text: str) -> str:
+    """Put each word that could be markup, a link or a mention into a code span."""
+    words = (text if len(text) <= MAX_CHARS else f"{text[:MAX_CHARS]} ...").split()
+    return " ".join(word if _PLAIN_WORD.fullmatch(word) else _code(word) for word in words)
+
+
+def _code(text: str) -> str:
+    text = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text)
+    fence = "`" + max(re.findall("`+", text), key=len, default="")
+    return f"{fence} {text} {fence}" if "`" in text else f"`{text}`"
