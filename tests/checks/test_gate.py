@@ -195,7 +195,7 @@ def test_any_finding_has_a_location_and_is_well_formed_xml():
 
 def test_the_time_limit_includes_reading(check, monkeypatch, clock):
     monkeypatch.setattr(
-        "wavetank.checks.environments.read_repository", lambda paths: clock.compute(6)
+        "wavetank.checks.environments.read_repository", lambda *_, **__: clock.compute(6)
     )
     code, out, _ = check("", "--timeout", "5")
     assert code == 3 and "the manifests were not read within the limit" in out

@@ -61,7 +61,7 @@ def check_environments(
 ) -> CheckResult:
     """Read and check the input, as ``runner.check`` describes. Raises ``BadInput``."""
     with time_limit(options.limit.seconds) as reading:
-        repository = read_repository(options.paths, renderer)
+        repository = read_repository(options.paths, renderer, only_given=bool(upgrade_from))
         repository.require_manifests(options.paths)
         if upgrade_from:
             repository.require_one_environment(options.paths, "use --base in place of --from")

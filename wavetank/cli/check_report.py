@@ -63,7 +63,7 @@ def check_progress() -> Iterator[tuple[Callable[[str], None], Callable[[HuntProg
 
         def report(now: HuntProgress) -> None:
             if sys.stderr.isatty() or stage != "check":
-                show(f"{stage}: {now.doing}: {now.episodes:,} runs, {now.steps:,} steps")
+                show(f"{stage}: {now.doing}" + f", {now.steps:,} steps" * bool(now.steps))
 
         yield announce, report
 

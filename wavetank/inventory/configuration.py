@@ -26,7 +26,8 @@ from wavetank.inventory.placeholders import (
     next_image,
 )
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, workloads_of
-from wavetank.manifests import Manifests, read_manifests
+from wavetank.manifests import Manifests
+from wavetank.manifests.repository.one_cluster import read_rendered
 from wavetank.manifests.spec_changes import generate_versions
 from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.cluster.config import KubeConfig
@@ -101,7 +102,7 @@ def load_manifest_model(
 
     Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
     """
-    manifests = as_installed(read_manifests(paths)) if read is None else read(paths)
+    manifests = as_installed(read_rendered(paths)) if read is None else read(paths)
     config, made_up = build_kube_config(manifests)
     why = describe_excess_pods(manifests)
     if why:

@@ -27,9 +27,9 @@ from wavetank.manifests.located_yaml import Excerpt, SourceLocation
 from wavetank.manifests.read import (
     Manifests,
     check_unique_names,
-    read_manifests,
     read_manifests_text,
 )
+from wavetank.manifests.repository.one_cluster import read_rendered
 from wavetank.manifests.resource import Resource
 from wavetank.manifests.unmodelled_kinds import NODE_POOL
 from wavetank.model.api.causes import REQUIRED, UNKNOWN, Cause
@@ -52,7 +52,7 @@ _MISSPELT = re.compile(r"did you mean '(allocatable|capacity|conditions|phase|st
 
 
 def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
-    """Like :func:`read_manifests`, with a fast path for texts of ``large`` characters or more.
+    """Like :func:`read_rendered`, with a fast path for texts of ``large`` characters or more.
 
     The fast path skips custom resources that have no adapter, and does not list ignored fields.
     Raises ``BadInput``.
@@ -68,7 +68,7 @@ def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
             return False
         return bool(dumps[-1].objects or dumps[-1].skipped)
 
-    manifests = read_manifests(paths, is_read, _is_ignorable)
+    manifests = read_rendered(paths, is_read, _is_ignorable)
     if not dumps:
         return manifests
     objects = (*manifests.objects, *(obj for dump in dumps for obj in dump.objects))

@@ -113,7 +113,7 @@ class Manifests:
     - ``stand_ins``, ``problems``: what adapters have made of these (``adapters/translation.py``).
     - ``unread``: the releases that were not rendered, and the invalid documents.
     - ``elsewhere``: by title, the objects of releases that are checked separately, but may run in
-      the same cluster. An empty title stands for any object.
+      the same cluster. Each is also listed in the namespace ``*``. "" stands for any object.
     """
 
     objects: tuple[KubeObject, ...]
@@ -141,7 +141,9 @@ class Manifests:
 
     def unread_source(self, kind: str, namespace: str, name: str = "") -> Unread | None:
         """Return unread input that may contain such an object. An empty argument matches any."""
-        for key in (f"{namespace}/{name}", f"{current_namespace()}/{name}", name):
+        # An object in the default namespace may be installed in any.
+        other = "*" if namespace in ("", current_namespace()) else current_namespace()
+        for key in (f"{namespace}/{name}", f"{other}/{name}"):
             if place := self.elsewhere.get(f"{kind} {key}") or self.elsewhere.get(""):
                 title = place.release or f"file {place.file}"
                 return Unread(title, "it is checked separately", place, obstacle=Obstacle.EXCLUDED)
@@ -170,11 +172,13 @@ def read_manifests(
     excused: ErrorFilter | None = None,
     *,
     edit: Callable[[str, str], str] | None = None,
+    rendered: Sequence[Document] = (),
 ) -> Manifests:
     """Read all manifests in the given files and directories. ``-`` is standard input.
 
     ``is_read`` is called first with each name and text, and returns True if it has handled that
-    text. ``edit`` returns the text to read instead. Raises ``BadInput`` for the first error.
+    text. ``edit`` returns the text to read instead. ``rendered`` are further objects. Raises
+    ``BadInput`` for the first error.
     """
     texts: list[tuple[str, str]] = []
     passed_over: list[str] = []
@@ -191,7 +195,7 @@ def read_manifests(
                 passed_over.append(f"{name}: {reason}")
     advice = render_hint(paths)
     try:
-        manifests = read_manifests_text(texts, excused)
+        manifests = read_manifests_text(texts, excused, rendered)
     except BadInput as error:
         if advice:
             raise BadInput(f"{error}; {advice}") from None
@@ -206,12 +210,14 @@ def read_manifests(
 
 
 def read_manifests_text(
-    texts: Sequence[tuple[str, str]], excused: ErrorFilter | None = None
+    texts: Sequence[tuple[str, str]],
+    excused: ErrorFilter | None = None,
+    rendered: Sequence[Document] = (),
 ) -> Manifests:
     """Read manifests from (file name, text) pairs."""
     warnings: list[ReaderWarning] = []
     documents = [d for name, text in texts for d in split_documents(name, text, warnings.append)]
-    found = read_documents(documents, excused)
+    found = read_documents([*documents, *rendered], excused)
     return evolve(found, files=len(texts), warnings=(*warnings, *found.warnings))
 
 

@@ -38,6 +38,8 @@ _FIX = "save the output of `argocd appset generate -o yaml`, and --exclude the A
 def render_application_set(draft: Draft, owner: Document, known: KnownObjects) -> None:
     """Add an Application for each set of parameters."""
     draft.require_included(owner.place.file)
+    if not owner.each("spec.generators"):
+        raise NotRendered("it has no generators")
     generators = _Generators(draft, known, owner.get("spec.goTemplate", False))
     template, patch = owner.part("spec.template"), owner.get("spec.templatePatch")
     for generator in owner.each("spec.generators"):

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 
 from attrs import evolve, frozen
 
+from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.located_yaml import ReaderWarning
@@ -41,7 +42,7 @@ class Release:
     - ``cluster``: its destination, unless that is the cluster of whatever deploys it.
     - ``is_literal``: the user named these files, so no placeholder in them is excused.
     - ``may_lack_values``: it comes from a chart whose real values are not all known.
-    - ``may_be_patches``: these are files below a kustomization that does not list them.
+    - ``may_be_partial``: these files may be patches, examples or test data.
     """
 
     name: str
@@ -52,7 +53,7 @@ class Release:
     cluster: str = ""
     is_literal: bool = False
     may_lack_values: bool = False
-    may_be_patches: bool = False
+    may_be_partial: bool = False
 
     @cached_property
     def digest(self) -> str:
@@ -63,6 +64,8 @@ class Release:
     def judge(self, invalid: Unread) -> Unread:
         """Return an invalid document as skipped, if the invalid value is not the final one."""
         place = invalid.place
+        if "unknown field" in invalid.reason and not self.may_be_partial:
+            return invalid
         node, rest = place.tree.find(place.path) if place.tree else (None, "")
         value = "" if rest or node is None or node.value is None else node.value
         if isinstance(value, dict | list):
@@ -70,15 +73,15 @@ class Release:
             values = [each.value or "" for each in parts if isinstance(each.value, str | None)]
         else:
             values = [str(value)]
-        if any(map(PLACEHOLDER.search, values)):
+        if any(map(PLACEHOLDER.search, (*values, invalid.title))):
             fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
             if self.is_literal:
                 return evolve(invalid, fix=fix, message=f"{invalid.message}; {fix}")
             return evolve(invalid, obstacle=Obstacle.UNAVAILABLE, fix=fix)
         if self.may_lack_values and node and any(map(_LACKS_A_PART.search, values)):
             return evolve(invalid, obstacle=Obstacle.FAILED, fix=VALUES_FIX)
-        if self.may_be_patches:
-            fix = "if it is a patch, list it in a kustomization; else correct it, or --exclude it"
+        if self.may_be_partial:
+            fix = "correct it, or --exclude it if it is a patch or an example"
             return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
         if self.tool and "feature gate" in invalid.reason:
             fix = "if your cluster has the gate on, pass --feature-gates NAME=true"
@@ -111,22 +114,24 @@ class Environment:
         owner = self._owners.get(invalid.title)
         return owner.judge(invalid) if owner else invalid
 
-    def manifests(self) -> Manifests:
-        """Decode its objects. Invalid ones are listed in ``unread``.
-
-        If several releases define an object, such as a Namespace, the last one counts.
-        """
+    @property
+    def documents(self) -> list[Document]:
+        """Its objects. If several releases define one, such as a Namespace, the last one counts."""
         owners = {d.key: each for each in self.releases for d in each.documents}
-        documents = [
+        return [
             document
             for each in self.releases
             for document in each.documents
             if owners[document.key] is each or not document.get("metadata.name")
         ]
+
+    def manifests(self) -> Manifests:
+        """Decode its objects. Invalid ones are listed in ``unread``."""
+        documents = self.documents
         found = read_documents(documents, keep_going=True)
         invalid = map(self.judge, found.unread)
         near = [document for each in self.neighbours for document in each.documents]
-        elsewhere = {each.title: each.place for each in near}
+        elsewhere = {title: each.place for each in near for title in _supplied_by(each)}
         hosts = [each.place for each in near if each.kind in WORKLOAD_KINDS]
         if hosts and not any(each.kind in WORKLOAD_KINDS for each in documents):
             elsewhere[""] = hosts[0]  # it only adds to another environment
@@ -170,6 +175,13 @@ class Repository:
                 f"{', '.join(paths)}: the input has {count} environments ({names}); pass the "
                 f"directories of one, or {otherwise}"
             )
+
+
+def _supplied_by(document: Document) -> Iterator[str]:
+    """Yield the keys for ``Manifests.elsewhere`` of an object, and of the Secrets it creates."""
+    yield from (document.title, f"{document.get('kind')} */{document.name}")
+    for name in () if document.is_built_in else generated_secret_names(document.item):
+        yield from (f"Secret {document.namespace}/{name}", f"Secret */{name}")
 
 
 def _unread_of(releases: Iterable[Release]) -> tuple[Unread, ...]:

@@ -32,26 +32,35 @@ from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput
 
-_DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
+DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
 _ASIDE = re.compile(
     r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|\.?archived?|\.github)(/|$)"
 )
+_PATCH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
 _VALUES = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
 _OTHER_TOOL = re.compile(r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$")
 _TEMPLATE_FILE = re.compile(r"\.ya?ml\.(j2|jinja2?|tpl|tmpl|gotmpl|template|erb|in|envsubst)$")
 
 
 def read_repository(
-    paths: Sequence[str], renderer: Renderer | None = None, tree: FileTree | None = None
+    paths: Sequence[str],
+    renderer: Renderer | None = None,
+    tree: FileTree | None = None,
+    *,
+    only_given: bool = False,
 ) -> Repository:
     """Read and render files and directories. ``-`` is standard input.
 
     ``tree`` is another revision, in which a path need not exist. Otherwise that is ``BadInput``.
+    With ``only_given``, a chart or kustomization stands for itself alone, as it does for its tool.
     """
     given = tuple(p if p == "-" else str(resolve_bundled(Path(p))) for p in paths)
     space = Workspace(given, tree or FileTree(), renderer or Renderer())
     survey = _Survey(space)
     for name, path in zip(paths, given, strict=True):
+        if only_given and path != "-":
+            markers = (os.path.join(path, each) for each in (*FILE_NAMES, "Chart.yaml"))
+            path = next(filter(space.tree.is_file, markers), path)
         if path != "-" and space.tree.is_dir(path):
             survey.add_directory(path)
         elif space.tree.is_file(path) and survey.add_marker(path):
@@ -203,7 +212,7 @@ class _Survey:
             if not draft.unread and self.space.settings(marker).get("kind") == "Component":
                 self._leave_out(marker, "no kustomization uses this component")
             elif not is_base or self._is_top(folder):
-                deploys = any(_DEPLOYS.search(e) for e in draft.inputs if isinstance(e, bytes))
+                deploys = any(DEPLOYS.search(e) for e in draft.inputs if isinstance(e, bytes))
                 yield _Candidate(folder, (marker,), partial(self._build, folder), deploys)
 
     def _build(self, folder: str, markers: Sequence[str]) -> list[Root]:
@@ -229,13 +238,14 @@ class _Survey:
             if real in self.in_builds or (real in parts and not self._is_top(folder)):
                 continue
             files = [path for path, _ in space.tree.walk(folder)]
-            deploys = any(_DEPLOYS.search(self._content(p)) for p in files if "/templates/" in p)
+            deploys = any(DEPLOYS.search(self._content(p)) for p in files if "/templates/" in p)
             options = space.renderer.options.values
             given = [f for c, f in options if not c or self.real(c) == self.real(folder)]
             variants = [
                 os.path.normpath(path)
                 for path in files
-                if not given and _VALUES.fullmatch(path[len(folder) + 1 :])
+                if not given and os.path.abspath(marker) in self.seen
+                if _VALUES.fullmatch(path[len(folder) + 1 :])
                 if not re.search("schema|secret|sops", os.path.basename(path))
                 if self._includes(path)
             ]
@@ -267,10 +277,8 @@ class _Survey:
             folder = os.path.dirname(path) or "."
             if self.real(path) in self.in_builds:
                 continue
-            is_patch = built and re.search(r"(^|/)patch(es)?/[^/]*$|\bpatch\b[^/]*$", path)
-            if (is_patch or self.real(folder) in built) and not _DEPLOYS.search(
-                self._content(path)
-            ):
+            is_patch = _PATCH.search(path) and _is_below(folder, self.kustomizations)
+            if (is_patch or self.real(folder) in built) and not DEPLOYS.search(self._content(path)):
                 found = read_file(self.space, path)
                 if found.documents or found.unread:
                     self._leave_out(path, "no kustomization lists it")
@@ -282,7 +290,7 @@ class _Survey:
         elif named:
             yield _Candidate(self.tops[0], tuple(named), self._read_named, True)
         for folder, files in folders.items():
-            deploys = any(_DEPLOYS.search(self._content(path)) for path in files)
+            deploys = any(DEPLOYS.search(self._content(path)) for path in files)
             yield _Candidate(folder, tuple(files), partial(self._read_directory, folder), deploys)
 
     def _read_named(self, files: Sequence[str]) -> list[Root]:
@@ -299,11 +307,16 @@ class _Survey:
         parts = [Root(each.name, (each,)) for each in read if each.documents or each.unread]
         common = [a for a in parts if not any(a is not b and a.conflicts_with(b) for b in parts)]
         groups = separate_alternatives([each for each in parts if each not in common])
-        is_in_build = any(Path(folder).is_relative_to(Path(k).parent) for k in self.kustomizations)
+        is_aside = self._is_aside(folder) or _is_below(folder, self.charts)
+        is_patch = _is_below(folder, self.kustomizations) or any(map(_PATCH.search, files))
         roots = []
         for group in groups or ([[]] if parts else []):
             path = group[0].path if group else folder
             release = join_files(f"directory {path}", [r.releases[0] for r in (*group, *common)])
-            release = evolve(release, may_be_patches=is_in_build)
-            roots.append(Root(path, (release,), self._is_aside(folder)))
+            release = evolve(release, may_be_partial=is_aside or is_patch)
+            roots.append(Root(path, (release,), is_aside))
         return roots
+
+
+def _is_below(folder: str, markers: Sequence[str]) -> bool:
+    return any(f"{folder}/".startswith(each[: each.rfind("/") + 1]) for each in markers)

@@ -108,7 +108,8 @@ def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
         for group in others:
             used = {name for each in group for name in each.namespaces}
             groups.append(group + [r for r in common if r.namespaces & used or not r.namespaces])
-    groups += [[each] for each in roots if each.is_separate]
+    nodes = [r for r in roots if not r.is_separate and {key[0] for key in r.objects} == {"Node"}]
+    groups += [[each, *nodes] for each in roots if each.is_separate]
     environments = []
     for group in filter(None, groups):
         excluded = {*group, *(r for each in group for r in rivals[each] if r.is_replaced_by(each))}

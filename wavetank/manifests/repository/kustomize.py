@@ -61,6 +61,7 @@ class Build:
         self._flags = {"--load-restrictor=LoadRestrictionsNone"}
         if self.options.plugins:
             self._flags |= {"--enable-alpha-plugins", "--enable-exec"}
+        self._sources: dict[str, tuple[Document, ...]] = {}
         self._seen: set[tuple[str, bool]] = set()
         self._copy(self.folder, {**(edits or {}), "buildMetadata": ["originAnnotations"]})
 
@@ -75,7 +76,7 @@ class Build:
         elif not edits:
             raise NotRendered(f"{self.space.shown(folder)} has no kustomization.yaml")
         _edit(data, edits)
-        for key, entries in data.items():
+        for key, entries in list(data.items()):
             name = key.lower()  # kustomize ignores the case of field names
             if isinstance(entries, list) and name in (*_RESOURCE_FIELDS, *_PLUGIN_FIELDS):
                 as_plugin = is_plugin or name in _PLUGIN_FIELDS
@@ -84,10 +85,13 @@ class Build:
             elif isinstance(entries, list) and name.startswith("helmchart"):
                 settings = Document.of(data, self.draft.place)
                 home = os.path.join(folder, settings.get("helmGlobals.chartHome") or "charts")
+                data["helmGlobals"] = {"chartHome": os.path.relpath(home, folder)}
                 charts = settings.each(key)
                 data[key] = list(filter(None, (self._try(self._chart, home, c) for c in charts)))
         self._copy_files(folder, data)
-        self.files[os.path.join(folder, FILE_NAMES[0])] = as_file({"namePrefix": ""} | data)
+        if not any(data[key] for key in data.keys() - {"apiVersion", "kind"}):
+            data["resources"] = []  # kustomize refuses an empty file
+        self.files[os.path.join(folder, FILE_NAMES[0])] = as_file(data)
 
     def _try(self, step: Callable[..., Any], *arguments: Any) -> Any:
         """Go on after an error, so that the other files are known to belong to this build."""
@@ -172,13 +176,10 @@ class Build:
         try:
             output = run_kustomize(self.space, self.files, self.folder, *sorted(self._flags))
         except NotRendered as why:
-            if "kustomization.yaml is empty" in why.reason:
-                return []
             if self.left_out and re.search(r"no (resource )?match|nothing selected", why.reason):
                 return []  # it patches what was left out
             raise
         rewrite = rewrite or (lambda text: substitute_known(text, self.options.variables))
-        self._sources: dict[str, tuple[Document, ...]] = {}
         return [each for text in split_text(output) for each in self._parse(rewrite(str(text)))]
 
     def _parse(self, text: str) -> Iterator[Document]:

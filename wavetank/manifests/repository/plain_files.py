@@ -19,7 +19,9 @@ MAX_SYNTAX_ERRORS = 20
 """The rest of a file is not parsed after this many."""
 
 _TYPE_FIELD = re.compile(r"""(^|\r|[{,])\W*(kind|apiVersion)["']?\s*:""", re.MULTILINE)
-_TOP_TYPE_FIELD = re.compile(r"""^\ufeff?(kind|apiVersion)\s*:|"apiVersion"\s*:""", re.MULTILINE)
+_TOP_TYPE_FIELD = re.compile(
+    r"""^\ufeff?(kind|apiVersion)\s*:|\A\s*\{\s*"(kind|apiVersion)\b""", re.MULTILINE
+)
 _TEMPLATE = re.compile(r"\{\{|\{%|<%|%\{|^\s*\$\{", re.MULTILINE)
 _YTT = re.compile(r"#@ ?(load\(|data\.values|overlay/)")
 _TOOL_API = re.compile(

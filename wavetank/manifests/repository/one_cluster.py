@@ -1,0 +1,70 @@
+"""Renders the directories given to a command that works on one cluster, such as ``whatif``."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from wavetank.manifests.documents import Document
+from wavetank.manifests.read import ErrorFilter, Manifests, read_manifests
+from wavetank.manifests.repository.discovery import DEPLOYS, read_repository
+from wavetank.manifests.repository.kustomize import FILE_NAMES
+from wavetank.manifests.unread import Obstacle
+from wavetank.support.errors import BadInput
+from wavetank.support.input_warnings import report_warning
+
+MAX_DEFINITION_BYTES = 1 << 20
+"""A directory with a larger file is taken for a cluster dump, which needs no rendering."""
+
+
+def read_rendered(
+    paths: Sequence[str],
+    is_read: Callable[[str, str], bool] | None = None,
+    excused: ErrorFilter | None = None,
+) -> Manifests:
+    """Like ``read_manifests``, but render each directory that is a chart or a kustomization.
+
+    Raises ``BadInput`` if a part of one is skipped. Flux and Argo CD objects in other directories
+    are followed if all of them can be, and otherwise count as kinds that are not modelled.
+    """
+    folders = [each for each in paths if _is_buildable(Path(each))]
+    documents = _render(folders) if folders else []
+    if deploying := [each for each in paths if each not in folders and _deploys(Path(each))]:
+        try:
+            documents += _render(deploying)
+            folders += deploying
+        except BadInput as error:
+            report_warning(f"Flux and Argo CD objects are not followed: {error}")
+    rest = [each for each in paths if each not in folders]
+    return read_manifests(rest, is_read, excused, rendered=documents)
+
+
+def _is_buildable(folder: Path) -> bool:
+    """Without a tool to build it, the files of a kustomization are read as they are."""
+    with suppress(OSError):
+        if any((folder / name).is_file() for name in FILE_NAMES):
+            return any(map(shutil.which, ("kustomize", "kubectl")))
+        return (folder / "Chart.yaml").is_file()
+    return False
+
+
+def _deploys(folder: Path) -> bool:
+    with suppress(OSError):
+        files = list(filter(Path.is_file, folder.glob("*.y*ml")))
+        if all(each.stat().st_size < MAX_DEFINITION_BYTES for each in files):
+            return any(DEPLOYS.search(each.read_bytes()) for each in files)
+    return False
+
+
+def _render(folders: Sequence[str]) -> list[Document]:
+    repository = read_repository(folders, only_given=True)
+    repository.require_manifests(folders)
+    repository.require_one_environment(folders, "its rendered output")
+    for each in repository.unread:
+        if each.obstacle is Obstacle.INVALID:
+            raise BadInput(each.message)
+        if each.obstacle is not Obstacle.EXCLUDED:
+            raise BadInput(f"{each.describe()}; render it yourself, and pass the output")
+    return repository.environments[0].documents
