@@ -238,7 +238,8 @@ class _Survey:
             if real in self.in_builds or (real in parts and not self._is_top(folder)):
                 continue
             files = [path for path, _ in space.tree.walk(folder)]
-            deploys = any(DEPLOYS.search(self._content(p)) for p in files if "/templates/" in p)
+            templates = b"".join(self._content(p) for p in files if "/templates/" in p)
+            deploys = bool(DEPLOYS.search(templates))
             options = space.renderer.options.values
             given = [f for c, f in options if not c or self.real(c) == self.real(folder)]
             variants = [
@@ -247,6 +248,7 @@ class _Survey:
                 if not given and os.path.abspath(marker) in self.seen
                 if _VALUES.fullmatch(path[len(folder) + 1 :])
                 if not re.search("schema|secret|sops", os.path.basename(path))
+                if os.fsencode(f'{os.path.basename(path)}"') not in templates  # as in Files.Get
                 if self._includes(path)
             ]
             for each in variants:

@@ -1,0 +1,94 @@
+"""Kustomizations and charts that nothing else deploys."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.checks.pairs import THREE, shop
+from tests.manifests.repository.layouts import BASE, chart, read, replicas, unread, write
+from wavetank.manifests.dump import read_dump
+from wavetank.manifests.file_tree import FileTree
+from wavetank.manifests.repository import Renderer, read_repository
+from wavetank.support.errors import BadInput
+
+COMPONENT = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
+OVERLAYS = BASE | {
+    "large/kustomization.yaml": COMPONENT + "patches: [{path: size.yaml}]",
+    "large/size.yaml": shop("replicas: 5").partition("  selector")[0],
+    "dev/kustomization.yaml": "namespace: dev\nresources: [../base]",
+    "prod/kustomization.yaml": "namespace: prod\nresources: [../base]\ncomponents: [../large]",
+}
+
+
+def test_overlays_are_separate_and_their_base_is_not_judged(kustomize):
+    found = read(OVERLAYS)
+    assert replicas(found) == [{"dev/shop": 2}, {"prod/shop": 5}] and not unread(found)
+    (place,) = found.environments[0].manifests().places
+    assert (place.file, place.tree.line_of("spec.replicas")) == ("base/shop.yaml", 6)
+    assert {str(p): p.read_text() for p in Path().rglob("*") if p.is_file()} == OVERLAYS
+
+
+def test_another_revision_renders_only_what_differs(kustomize, monkeypatch):
+    write(OVERLAYS)
+    renderer, commands = Renderer(), []
+    new, run = read_repository(["."], renderer), renderer.run
+    monkeypatch.setattr(renderer, "run", lambda *given: commands.append(given) or run(*given))
+    before = OVERLAYS["large/size.yaml"].replace("5", "3").encode()
+    tree = FileTree({str(Path("large/size.yaml").resolve()): before})
+    old = read_repository(["."], renderer, tree)
+    assert replicas(old) == [{"dev/shop": 2}, {"prod/shop": 3}] and len(commands) == 1
+    assert old.environments[0].digest == new.environments[0].digest
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        ("resources: [gone.yaml]", "app/gone.yaml does not exist"),
+        ("resources: [../../outside.yaml]", "outside the repository"),
+        ("resources: [.]", "cycle"),
+        ("resources: [", "invalid YAML"),
+        ("resurces: [a]", "resurces"),
+    ],
+)
+def test_a_broken_kustomization_spares_the_rest(kustomize, text, reason):
+    found = read({"app/kustomization.yaml": text, "other/shop.yaml": shop()})
+    assert replicas(found) == [{"default/shop": 2}]
+    assert unread(found) == {"kustomization app": "failed"} and reason in found.unread[0].reason
+
+
+def test_a_missing_tool_is_named(monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    fixes = {each.fix for each in read(BASE | chart()).unread}
+    assert fixes == {"install helm", "install kustomize"}
+
+
+def test_local_dependencies_and_libraries_are_part_of_their_chart(helm):
+    needs = (f"- {{name: {n}, version: 1.x, repository: 'file://../{n}'}}\n" for n in ("db", "lib"))
+    files = chart("web", "dependencies:\n" + "".join(needs), 'include "size" .')
+    files |= chart("db") | chart("web/charts/cache") | chart("lib", "type: library")
+    found = read(files | {"lib/templates/_size.tpl": '{{ define "size" }}7{{ end }}'})
+    assert replicas(found) == [{"default/web-web": 7, "default/web-db": 2, "default/web-cache": 2}]
+    places = found.environments[0].manifests().places
+    assert {(each.file, each.tree.line_of("spec.replicas")) for each in places} == {
+        (f"{folder}/templates/shop.yaml", 6) for folder in ("web", "db", "web/charts/cache")
+    }
+
+
+def test_each_values_file_is_an_environment(helm):
+    files = {"chart/values-dev.yaml": "replicas: 1", "chart/values-prod.yaml": "replicas: 4"}
+    assert replicas(read(chart() | files)) == [{"default/chart-chart": n} for n in (1, 4)]
+
+
+def test_required_values_can_be_given(helm):
+    (skipped,) = read(chart(replicas='required "set the size" .Values.size')).unread
+    assert "set the size" in skipped.reason and "--values" in skipped.fix
+    found = read({"mine.yaml": "size: 3"}, values=(("chart", "mine.yaml"),))
+    assert replicas(found) == [{"default/chart-chart": 3}] and not unread(found)
+
+
+def test_other_commands_render_one_directory(kustomize):
+    write(OVERLAYS | {"nodes.yaml": THREE, "dev/kustomization.yaml": "resources: [gone]"})
+    found = read_dump(["nodes.yaml", "prod"])
+    assert [d.spec.replicas for d in found.of_kind("Deployment")] == [5] and found.of_kind("Node")
+    with pytest.raises(BadInput, match="dev/gone does not exist"):
+        read_dump(["nodes.yaml", "dev"])

@@ -1,0 +1,116 @@
+"""``check`` says what it read, and does not pass on what it did not."""
+
+import json
+from pathlib import Path
+from xml.etree import ElementTree as Xml
+
+import pytest
+
+from tests.checks.pairs import budget, shop
+from tests.manifests.repository.layouts import custom, data, read, replicas, unread, write
+from wavetank.cli import main
+
+REMOTE = custom("HelmRelease", "chart: {spec: {chart: db, sourceRef: {kind: HelmRepository}}}")
+PARTLY_REMOTE = {"k8s/shop.yaml": shop(), "k8s/db/release.yaml": REMOTE}
+
+
+@pytest.fixture
+def check(capsys):
+    def run(files, *options):
+        write(files)
+        code = main(["check", ".", "--steps=1", "--jobs=1", "--no-save", *options])
+        return code, *capsys.readouterr()
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("form", "scope_of"),
+    [
+        ("text", lambda out: out.splitlines()[-1]),
+        ("json", lambda out: json.loads(out)["summary"]),
+        ("sarif", lambda out: json.loads(out)["runs"][0]["properties"]["scope"]),
+        ("junit", lambda out: Xml.fromstring(out).findtext("system-out")),
+    ],
+)
+def test_a_skipped_release_is_undecided_in_every_format(check, form, scope_of):
+    code, out, _ = check(PARTLY_REMOTE, "--format", form)
+    assert code == 3 and "checked 1 workload, skipped 1 release" in scope_of(out)
+    assert "k8s/db/release.yaml" in out and "--skip-remote" in out
+
+
+@pytest.mark.parametrize("option", ["--skip-remote", "--exclude=db", "--exclude=HelmRelease ops/*"])
+def test_an_explicit_choice_passes_unless_nothing_is_left(check, option):
+    code, out, _ = check(PARTLY_REMOTE, option)
+    assert code == 0 and "checked 1 workload, left out 1 " in out
+    assert check({}, option, "--exclude=**/shop.yaml")[0] == 3
+
+
+def test_paths_in_the_configuration_are_relative_to_it(check, monkeypatch):
+    write(PARTLY_REMOTE | {".wavetank.yaml": "version: 2\nexclude: [k8s/db/]"})
+    monkeypatch.chdir("k8s")
+    assert check({})[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("exclude: [a]", "line 1: exclude needs the line `version: 2`"),
+        ("version: 3\nnew: 1", "needs a newer wavetank"),
+        ("version: 2\ndownload: true", "line 2: unknown key 'download'"),
+        ("version: 2\nvalues: {.: gone.yaml}", "line 2: gone.yaml: no such file"),
+    ],
+)
+def test_a_bad_configuration(check, text, message):
+    code, _, err = check({".wavetank.yaml": text})
+    assert code == 2 and message in err
+
+
+def test_every_invalid_document_is_reported_and_the_rest_is_checked(check):
+    text = budget("minAvailable: 1").replace("policy/", "policies/") + "\nkind: [\n---"
+    code, out, err = check(
+        {"a.yaml": text + shop("paused: true"), "b.yaml": data("Secret", "a: 1")}
+    )
+    assert code == 2 and "use policy/v1" in err and "invalid YAML" in err and "b.yaml" in err
+    assert "3 invalid documents" in out and "[deployment-paused]" in out
+
+
+def test_a_finding_names_its_environments_and_is_accepted_in_one(check):
+    paused = shop("paused: true")
+    accepted = paused.replace("name: shop", "name: shop, annotations: {wavetank.dev/accept: ID}")
+    files = {"a/shop.yaml": paused, "b/shop.yaml": accepted.replace("ID", "deployment-paused")}
+    code, out, _ = check(files, "--strict")
+    assert code == 1 and "found in a\n" in out and "1 accepted" in out
+    assert "checked 2 workloads in 2 environments" in out
+
+
+def test_equal_workloads_are_simulated_once(check):
+    once = json.loads(check({"a/shop.yaml": shop()}, "--format=json")[1])
+    twice = json.loads(check({"b/shop.yaml": shop()}, "--format=json")[1])
+    assert twice["workloads"] == 2 and twice["tried"] == once["tried"] != []
+
+
+def test_other_files_are_told_from_unread_manifests():
+    Path("gone.yaml").symlink_to("nowhere")
+    files = {
+        "shop.yaml": shop(),
+        ".vscode/settings.json": '{// a comment\n"a": 1,}',
+        "play.yaml": "- k8s:\n    apiVersion: v1\n    kind: Pod",
+        "skaffold.yaml": "apiVersion: skaffold/v4\nkind: Config",
+        "kind.yaml": "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster",
+        "t/jinja.yaml": shop("replicas: {{ size }}"),
+        "t/shop.yaml.j2": shop(),
+        "t/helmfile.yaml": "releases: []",
+    }
+    found = read(files)
+    skipped = {f"file {name}": "unavailable" for name in files if name.startswith("t/")}
+    assert unread(found) == skipped | {"file gone.yaml": "invalid"}
+    assert replicas(found) == [{"default/shop": 2}] and len(found.passed_over) == 4
+
+
+def test_an_alternative_supplies_nothing():
+    files = {"a/all.yaml": shop() + "\n" + data("Secret", "", "own"), "b/all.yaml": shop()}
+    found = read(files | {"shared/all.yaml": data("Secret", "", "shared")})
+    second = found.environments[1].manifests()
+    assert second.unread_source("Secret", "ops", "shared")
+    assert not second.unread_source("Secret", "ops", "own")
