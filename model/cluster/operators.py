@@ -71,11 +71,13 @@ class LeftAlone(Observation):
 class UseMock(Action):
     """The operator makes the ``call`` to a user's mock, or a run ends with the mocks in ``state``.
 
-    The state is JSON. The action changes nothing in the cluster.
+    The state is JSON. ``failure`` describes an assertion that the call has failed. The action
+    changes nothing in the cluster.
     """
 
     call: str
     state: str = ""
+    failure: str = ""
 
     def sentence(self) -> str:
         return f"the operator {self.call}" if self.call else "the state of the mocks is recorded"
@@ -91,7 +93,20 @@ class MockStateRecorded(Observation):
         return f"the state of the mocks is {self.state}"
 
 
+@frozen
+class MockAssertionFailed(Observation):
+    """A ``call`` of the operator has failed an assertion in a mock."""
+
+    call: str
+    failure: str
+
+    def sentence(self) -> str:
+        return f"the operator {self.call}, which fails the assertion at {self.failure}"
+
+
 def _use_mock(plane: ControlPlane, action: UseMock) -> Transition[ControlPlane]:
+    if action.failure:
+        return Transition(plane, (MockAssertionFailed(action.call, action.failure),))
     return Transition(plane, (MockStateRecorded(action.state),) if action.state else ())
 
 
@@ -103,5 +118,5 @@ def operator_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for :class:`LeaveAlone` and :class:`UseMock`, which no driver generates."""
     return (
         Rule(LeaveAlone, _left_alone, lambda plane: ((),) * len(fields(LeaveAlone))),
-        Rule(UseMock, _use_mock, lambda plane: ((), ())),
+        Rule(UseMock, _use_mock, lambda plane: ((),) * len(fields(UseMock))),
     )

@@ -272,3 +272,20 @@ def test_a_command_reaches_a_mock_over_http_and_https(tmp_path):
     )
     code, output = run_command(tmp_path, sys.executable, "-c", program)
     assert (code, output) == (0, "[1, 2]\n")
+
+
+@pytest.mark.slow
+def test_a_failed_assertion_is_a_violation(tmp_path):
+    @mock_http("db.example.test")
+    def database(request, state):
+        assert request.path != "/restart", "the replica is not ready"
+
+    source = """
+    def reconcile(site):
+        db = HTTPConnection("db.example.test")
+        db.request("POST", "/restart")
+        db.getresponse()
+        set_status(site, phase="Ready")
+    """
+    tank = after_creation(hunt_for(tmp_path, source)).tank
+    assert "the replica is not ready" in tank.evidence("operator_satisfies_mock_assertions")[0]

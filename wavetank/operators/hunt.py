@@ -118,7 +118,7 @@ class OperatorHunt:
         """Run like :meth:`run`, then compare the final state with that of fault-free runs."""
         is_first, self._is_screened = not self._is_screened, True
         outcome = self.oracle.fault_free(plan)
-        if is_first and not outcome.tank.is_wrong:
+        if is_first and not (outcome.tank.is_wrong or outcome.tank.session.broken):
             refuse_incomplete_input(self.runner.name, outcome)
             self._refuse_what_does_nothing(outcome)
         if given == ():

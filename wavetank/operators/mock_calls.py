@@ -151,7 +151,11 @@ class MockCalls:
         failure = _FAILURES.get(fault.what) if fault else None
         answer = None
         if failure in (None, _FAILURES["lost"]):
-            answer = next(filter(None, (self._ask(kind, each, call) for each in mocks)), None)
+            try:
+                answer = next(filter(None, (self._ask(kind, each, call) for each in mocks)), None)
+            except AssertionError as error:
+                tank.session.act(UseMock(f"{verb}s {what}", failure=self._conceal(str(error))))
+                answer = error_response(500, "an assertion in the mock has failed")
             if answer is None:
                 tank.note_refusal(f"{verb} {what}")
                 return error_response(502, f"no mock answers {what}"), fault
@@ -176,11 +180,13 @@ class MockCalls:
         return answer, fault
 
     def _ask(self, kind: str, mock: Mock, call: Any) -> ServerResponse | None:
-        """Run one mock. Raises ``BadInput`` if it fails, which is not the operator's fault."""
+        """Run one mock. Raises ``BadInput`` if it fails other than in an assertion."""
         try:
             result = mock(call, self.state)
         except (Exception, SystemExit) as error:
             at = error_location(error.__traceback__) or _location(mock)
+            if isinstance(error, AssertionError):
+                raise AssertionError(f"{at}: {error}".removesuffix(": ")) from None
             raise BadInput(f"{at}: the mock raises {type(error).__name__}: {error}") from None
         try:
             self._compared = _compared(self.state)
