@@ -15,6 +15,7 @@ from tests.checks.small_inputs import (
 )
 from wavetank.checks.runner import check, run_static_checks
 from wavetank.inventory.configuration import build_kube_config
+from wavetank.inventory.placeholders import generate_storage_classes
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import read_manifests_text
 from wavetank.manifests.unread import Unread
@@ -176,3 +177,50 @@ def test_rollout_waits_only_for_an_attached_volume(provisioner, errors, tmp_path
     (path := tmp_path / "input.yaml").write_text(as_text(objects))
     found = check([str(path)], budget="1", all_traces=False).causes
     assert [each.type.id for each in found] == ["rollout-blocked-by-volume"] * errors
+
+
+def volume(**spec):
+    spec |= {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"]}
+    return obj("PersistentVolume", "given", spec=spec)
+
+
+@pytest.mark.parametrize(
+    ("given", "wanted", "classes"),
+    [
+        (
+            volume(storageClassName="fast", csi={"driver": "a", "volumeHandle": "b"}),
+            {"storageClassName": "fast"},
+            ["fast"],
+        ),
+        (
+            volume(storageClassName="fast", hostPath={"path": "/a"}),
+            {"storageClassName": "fast"},
+            [],
+        ),
+        (volume(hostPath={"path": "/a"}), {"volumeName": "given"}, []),
+    ],
+)
+def test_generated_classes_let_claims_bind(given, wanted, classes):
+    manifests = read_manifests_text([("input.yaml", as_text((given, claim(**wanted))))])
+    assert [each.metadata.name for each in generate_storage_classes(manifests)] == classes
+
+
+@pytest.mark.parametrize(("variable", "warnings"), [("CACHE_URL", 0), ("DATABASE_URL", 1)])
+def test_migration_calls_only_the_database_of_its_shared_variables(variable, warnings):
+    client = container(env=[{"name": variable, "value": "tcp://web:80"}])
+    found = verdicts(hook(job(client)), workload(client, name="app"), workload(), service())
+    assert found == ["warning install-waits-for-hook"] * warnings
+
+
+@pytest.mark.parametrize(
+    ("release", "severity"), [("chart charts/keys", "note"), ("Application keys", "warning")]
+)
+def test_undeployed_chart_may_be_installed_into_any_namespace(release, severity):
+    user, other = (
+        with_metadata(e, namespace="shop") for e in (workload(reading()), obj("Secret", "x"))
+    )
+    manifests = read_manifests_text([("input.yaml", as_text((SECRET, user, other)))])
+    names = zip(manifests.places, (release, "Application web", "Application web"), strict=True)
+    manifests = evolve(manifests, places=tuple(evolve(place, release=e) for place, e in names))
+    (found,) = run_static_checks(manifests, build_kube_config(manifests)[0])
+    assert found.weight.label == severity

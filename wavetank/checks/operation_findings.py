@@ -218,7 +218,7 @@ def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
     if outcome.invariant == "service_keeps_ready_pod_during_operations":
         return (
             is_same
-            and kind in (OperationKind.ZONE, OperationKind.DRAINS)
+            and kind in (OperationKind.ZONE, OperationKind.NODE, OperationKind.DRAINS)
             and cause.is_a(DRAIN_OUTAGE)
         )
     if outcome.invariant != "workload_reaches_desired_ready_pods":

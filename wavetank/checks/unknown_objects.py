@@ -16,7 +16,7 @@ def lower_if_supplied(finding: ManifestFinding, manifests: Manifests) -> Manifes
     """
     if not finding.missing or finding.meant:
         return finding
-    supplier = find_supplier(manifests, finding.missing)
+    supplier = find_supplier(manifests, finding.missing, finding.about)
     if not supplier:
         return finding
     kind, _, key = finding.missing.partition(" ")

@@ -53,8 +53,8 @@ def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool
         if each.metadata.name == wanted
         or (wanted is None and each.metadata.annotations.get(DEFAULT_CLASS) == "true")
     ]
-    if not sources:
-        return _attaches(manifests, wanted or bound or "")
+    if not sources:  # nothing is known of an absent volume without a class
+        return bool(wanted or not bound) and _attaches(manifests, wanted or "")
     return any(_is_attached(manifests, each) for each in sources)
 
 

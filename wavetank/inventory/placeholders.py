@@ -31,19 +31,22 @@ def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     """Generate the StorageClasses that claims name and the input lacks.
 
     Generate none if the input has no volume or class, since storage is then not simulated. Also
-    generate none if it has nodes, since it then describes the whole cluster.
+    generate none if it has nodes, since it then describes the whole cluster. The class of a given
+    volume has no provisioner, unless that volume has a CSI driver.
     """
     volumes = manifests.of_kind("PersistentVolume")
     classes = manifests.of_kind("StorageClass")
     if manifests.of_kind("Node") or not (volumes or classes):
         return ()
-    wanted = {class_name(each) for each in manifests.of_kind("PersistentVolumeClaim")}
+    claims = manifests.of_kind("PersistentVolumeClaim")
+    wanted = {class_name(each) for each in claims if not each.spec.rest.get("volumeName")}
     for owner in manifests.of_kind("StatefulSet"):
         for claim in owner.spec.volume_claim_templates:
             annotations = (claim.get("metadata") or {}).get("annotations") or {}
             wanted.add(annotations.get(CLASS, (claim.get("spec") or {}).get("storageClassName")))
     has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
-    present = {each.metadata.name for each in classes} | {class_name(each) for each in volumes}
+    manual = {class_name(each) for each in volumes if "csi" not in each.spec.rest}
+    present = manual | {each.metadata.name for each in classes}
     named = sorted(name for name in wanted if name and name not in present)
     generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
     if None in wanted and not has_default:

@@ -6,12 +6,15 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.inventory.container_settings import command_line_of, containers_of, environment_of
 from wavetank.inventory.generated_secrets import SECRET_SOURCES
-from wavetank.inventory.permissions import policy_of, user_of
+from wavetank.inventory.permissions import account_name_of, policy_of, user_of
 from wavetank.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests import Manifests
 from wavetank.manifests.approximations import generated_secret_names
+from wavetank.manifests.releases import releases_of
 from wavetank.model.apiserver.rbac import Access, allows
 from wavetank.model.same import once
 
@@ -85,6 +88,10 @@ def _creators(manifests: Manifests) -> dict[tuple[str, str], list[Workload]]:
     found: dict[tuple[str, str], list[Workload]] = {}
     for each in sorted(all_pod_sources(manifests), key=lambda each: "Job" not in each.kind):
         rules = list(policy_of(manifests).rules_for(user_of(each), each.namespace))
+        if releases_of(manifests).is_undeployed(f"ServiceAccount default/{account_name_of(each)}"):
+            rules += policy_of(manifests).rules_for(
+                user_of(evolve(each, namespace="default")), "default"
+            )
         for kind in ("Secret", "ConfigMap", "Service", "ServiceAccount"):
             access = Access("create", "", _plural(kind), each.namespace)
             if any(allows(rule, access) for rule in rules):

@@ -11,16 +11,22 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
+from wavetank.inventory.kinds import KINDS_WITH_PODS
+from wavetank.inventory.permissions import account_name_of
+from wavetank.inventory.placeholders import config_references
 from wavetank.inventory.runtime_objects import creators_of, is_created_at_runtime
 from wavetank.inventory.similar_names import is_typo
-from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
-from wavetank.manifests.resource import Resource
+from wavetank.manifests.resource import Resource, is_placeholder
 from wavetank.manifests.unmodelled_kinds import is_delivery_kind, may_create_pods
 from wavetank.model.same import once
 
 THE_CLUSTER = "the cluster"
+
+MIN_OUTSIDE_SECRETS = 3
+"""Releases that lack this many Secrets evidently get their Secrets from outside the input."""
 
 _CLUSTER_OBJECT = re.compile(
     r"Service (default/kubernetes|kube-system/(kube-dns|coredns|metrics-server|kubelet))"
@@ -46,45 +52,104 @@ def declared_names(manifests: Manifests) -> frozenset[str]:
     return frozenset((*objects, *resources, *generated_secrets(manifests)))
 
 
-def is_declared(manifests: Manifests, title: str) -> bool:
-    """Return whether the input has the object, or says by name that something creates it."""
-    return title in declared_names(manifests) or is_created_at_runtime(manifests, title)
-
-
-def find_supplier(manifests: Manifests, title: str) -> str:
-    """Return what may supply the object, or "" if nothing evidently does.
+def find_supplier(manifests: Manifests, title: str, user: str = "") -> str:
+    """Return what may supply the object that ``user`` needs, or "" if nothing evidently does.
 
     A name that is a misspelling of another in the input has no supplier.
     """
-    kind, _, key = title.partition(" ")
-    namespace, _, name = key.rpartition("/")
-    found = next(_suppliers(manifests, kind, namespace, name), "")
+    kind, namespace, name = _parts(title)
+    found = next(_suppliers(manifests, title, user), "")
+    if not found and _is_left_to_cluster(manifests, kind, namespace):
+        found = THE_CLUSTER
     prefix = title.removesuffix(name)
     beside = (e.removeprefix(prefix) for e in declared_names(manifests) if e.startswith(prefix))
     return "" if found and any(is_typo(name, each) for each in beside) else found
 
 
-def _suppliers(manifests: Manifests, kind: str, namespace: str, name: str) -> Iterator[str]:
+def _parts(title: str) -> tuple[str, str, str]:
+    kind, _, key = title.partition(" ")
+    namespace, _, name = key.rpartition("/")
+    return kind, namespace, name
+
+
+def _suppliers(manifests: Manifests, title: str, user: str) -> Iterator[str]:
     """Yield the possible suppliers, the most specific first."""
-    if _CLUSTER_OBJECT.fullmatch(f"{kind} {namespace}/{name}"):
+    (kind, namespace, name), releases = _parts(title), releases_of(manifests)
+    if _CLUSTER_OBJECT.fullmatch(title) or is_placeholder(title):
         yield THE_CLUSTER
     if kind in ("Secret", "ConfigMap"):
         yield from (f"a copy of {each}" for each in _copied_objects(manifests, kind, name))
     for resource, words in _operated_resources(manifests):
         if _may_generate(resource, words, kind, namespace, name):
             yield f"the operator of {resource.title}"
+    yield from _namesakes(manifests, title, user)
     for each in manifests.unread:  # a release can install outside its own namespace
-        if not each.is_invalid and _contains(name, re.split("[ /]", each.title)[-1]):
+        if not each.is_invalid and _contains(name, _parts(each.title)[2]):
             yield each.title
-    yield from (each.title for each in creators_of(manifests, kind, namespace))
-    if unread := manifests.unread_source("" if kind == "Pod" else kind, namespace, name):
-        yield unread.title
-    if manifests.unread or releases_of(manifests).count > 1:
-        is_kept_outside = kind == "Secret" and not any(
-            each.startswith(f"Secret {namespace}/") for each in declared_names(manifests)
+    for creator in creators_of(manifests, kind, namespace):
+        is_related = name.partition("-")[0] in f"{creator.name}-{account_name_of(creator)}".split(
+            "-"
         )
-        if is_kept_outside or (kind in _CLASS_KINDS and not manifests.of_kind("Node")):
-            yield THE_CLUSTER
+        if is_related or not releases.are_separate(user, creator.template_of):
+            yield creator.title
+    for wanted in (*KINDS_WITH_PODS, kind) if kind == "Pod" else (kind,):
+        if unread := manifests.unread_source(wanted, namespace, name):
+            sources = sum(each.may_supply(wanted, namespace, name) for each in manifests.unread)
+            yield unread.title if sources <= 1 else "input that was not read"
+    if kind == "Secret":
+        for source in ("ExternalSecret", "SealedSecret", "Certificate"):
+            if unread := manifests.unread_source(source, namespace, name):
+                yield unread.title
+
+
+def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
+    """Yield the releases with such an object, which may be installed into the right namespace."""
+    (kind, namespace, name), releases = _parts(title), releases_of(manifests)
+    is_movable = namespace == "default" and releases.is_undeployed(user)
+    is_chart = releases.of(user).startswith("chart ")
+    for obj in manifests.of_kind(kind):
+        may_meet = is_movable or (
+            obj.metadata.namespace == "default" and releases.is_undeployed(obj)
+        )
+        if (
+            obj.metadata.name == name
+            and may_meet
+            and (is_chart or releases.are_separate(user, obj))
+        ):
+            yield f"depending on the install namespace, {releases.of(obj)}"
+    has_no_pods = all(each.namespace != namespace for each in all_pod_sources(manifests))
+    for other, place in manifests.elsewhere.items():
+        its_kind, its_namespace, its_name = _parts(other)
+        is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
+        has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
+        if (is_same or has_pods) and (is_movable or its_namespace in (namespace, "default")):
+            yield place.release or f"file {place.file}"
+
+
+def _is_left_to_cluster(manifests: Manifests, kind: str, namespace: str) -> bool:
+    """Return whether several releases, taken together, do not manage such objects."""
+    if not manifests.unread and releases_of(manifests).count <= 1:
+        return False
+    if kind != "Secret":
+        return kind in _CLASS_KINDS and not manifests.of_kind("Node")
+    has_some = any(each.startswith(f"Secret {namespace}/") for each in declared_names(manifests))
+    return not has_some or _count_unsupplied_secrets(manifests) >= MIN_OUTSIDE_SECRETS
+
+
+@once
+def _count_unsupplied_secrets(manifests: Manifests) -> int:
+    users = {
+        each.name: kind_and_key_of(obj)
+        for obj in manifests.objects
+        if (pod := pod_of(obj)) is not None
+        for each in config_references(pod)
+        if each.kind == "Secret" and not each.optional
+    }
+    return sum(
+        not is_created_at_runtime(manifests, title) and not any(_suppliers(manifests, title, user))
+        for title, user in users.items()
+        if title not in declared_names(manifests)
+    )
 
 
 def _contains(name: str, part: str) -> bool:

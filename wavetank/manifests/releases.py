@@ -58,6 +58,11 @@ class Releases:
             elif not release and labels.get("app.kubernetes.io/managed-by") == "Helm":
                 release = f"Helm release {labels[INSTANCE]}" if INSTANCE in labels else ""
             self._names.setdefault(name, release)
+        self._undeployed = {
+            name
+            for name, place, _, _ in members
+            if place.release.startswith(("chart ", "kustomization "))
+        }
         self.count = len(set(self._names.values()) - {""})
 
     def of(self, obj: Any) -> str:
@@ -68,6 +73,13 @@ class Releases:
         """Return whether the two are known to belong to different releases."""
         one, other = self.of(first), self.of(second)
         return bool(one and other) and one != other
+
+    def is_undeployed(self, obj: Any) -> bool:
+        """Return whether it is from a chart or kustomization that nothing in the input deploys.
+
+        Its cluster is then unknown, and so is the namespace for which ``default`` stands.
+        """
+        return _name_of(obj) in self._undeployed
 
 
 @once

@@ -21,6 +21,11 @@ _TYPE_NAMES = {
 }
 
 
+def is_placeholder(name: str) -> bool:
+    """Return whether a name has a variable, or the text that replaces one of unknown value."""
+    return re.search(r"\$[{(]|\{\{|<\S+>|\.invalid\b", name) is not None
+
+
 @frozen(eq=False)
 class Resource:
     """One object of the input, as it is written.

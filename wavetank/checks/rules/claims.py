@@ -114,7 +114,8 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
         return ""
     volumes = [each for each in manifests.of_kind("PersistentVolume") if class_name(each) == wanted]
     is_whole_cluster = classes and manifests.of_kind("Node")
-    if wanted and of_class is None and not is_whole_cluster and not volumes:
+    is_manual = any("csi" not in each.spec.rest for each in volumes)
+    if wanted and of_class is None and not is_whole_cluster and not is_manual:
         return ""  # the class may exist in the cluster
     what = f"of class {wanted}" if wanted else "without a class"
     if not volumes:

@@ -108,7 +108,8 @@ def _stake(manifests: Manifests, resource: Resource) -> str:
     """Return the part of the verdict that the resource's pods can change, or ""."""
     if manifests.of_kind("Node"):
         return "the free capacity of the nodes"
-    for obj in (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("PodDisruptionBudget")):
+    limits = (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("PodDisruptionBudget"))
+    for obj in sorted(limits, key=lambda each: resource.name not in each.metadata.name):
         if obj.metadata.namespace == resource.namespace and (
             obj.kind == "ResourceQuota" or not selected_workloads(manifests, obj)
         ):

@@ -19,7 +19,7 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.dependencies import dependencies_of, report_missing
 from wavetank.inventory.addresses import split_commands
-from wavetank.inventory.calls import all_calls, pod_spec_path, script_of, waits
+from wavetank.inventory.calls import Call, all_calls, pod_spec_path, script_of, waits
 from wavetank.inventory.generated_secrets import generated_secrets
 from wavetank.inventory.installation import HELM_HOOK
 from wavetank.inventory.runtime_objects import creating_jobs
@@ -157,12 +157,28 @@ def _called_objects(manifests: Manifests) -> Iterator[Need]:
     for call in all_calls(manifests):
         service = called_service(manifests, call)
         is_made = call.blocks or (call.caller.kind == "Job" and call.address.port)
-        if service is None or call.in_file or not is_made:
+        if service is None or call.in_file or not is_made or _is_inherited(manifests, call):
             continue
         how = f"{call.caller.title} ({call.where}) {'waits for' if call.blocks else 'calls'}"
         serving = () if call.address.is_lookup else selected_workloads(manifests, service)
         for each in (service, *(w.template_of for w in serving if len(serving) == 1)):
             yield Need(call.caller, kind_and_key_of(each), how, call.field_path, call.blocks)
+
+
+def _is_inherited(manifests: Manifests, call: Call) -> bool:
+    """Return whether a Job has the address only because it shares its application's variables.
+
+    Such a Job is usually a migration, which does call the database.
+    """
+    if call.blocks or _DATABASE.search(f"{call.where} {call.address.host}"):
+        return False
+    return any(
+        (each.where, each.address) == (call.where, call.address) and "Job" not in each.caller.kind
+        for each in all_calls(manifests)
+    )
+
+
+_DATABASE = re.compile(r"(?i)sql|postgres|mongo|cassandra|clickhouse|database|db(?![a-z])|\bpg")
 
 
 def _references(manifests: Manifests) -> Iterator[Need]:

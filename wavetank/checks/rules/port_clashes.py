@@ -8,6 +8,7 @@ from itertools import combinations
 
 from attrs import evolve
 
+from wavetank.checks.call_graph import is_monitoring
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -25,6 +26,7 @@ from wavetank.inventory.container_settings import (
 )
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.machines.behaviour import Behaviour
@@ -63,6 +65,7 @@ def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
         ports = {each.name: _ports_of(manifests, workload, each) for _, each in containers}
         served = {each.name: _served_ports(manifests, workload, each) for _, each in containers}
         containers.sort(key=lambda each: not each[1].ports)  # a declared port should stay
+        found: dict[Port, ManifestFinding] = {}
         for (_, first), (path, second) in combinations(containers, 2):
             ours, theirs = ports[first.name], ports[second.name]
             shared = served[first.name].keys() & served[second.name].keys()
@@ -75,7 +78,9 @@ def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
             is_twin = evolve(first, name=second.name) == second
             for port in sorted(ours.keys() & theirs.keys())[:1]:
                 is_certain = is_twin or (ours[port] and theirs[port])
-                yield _report(workload, first, second, path, port[0], is_certain)
+                if is_certain or port not in found:
+                    found[port] = _report(workload, first, second, path, port[0], is_certain)
+        yield from found.values()
 
 
 def _port_variables(container: Container) -> dict[Port, bool]:
@@ -137,6 +142,9 @@ def _report(
     owner, settings = with_scripts(workload, {first.name: binding, second.name: binding})
     is_server = workload.spec.restart_policy == "Always"
     effect = "the one that starts second exits with 'address already in use'"
+    is_templated = (first.image, first.ports) == (second.image, second.ports) and any(
+        each.container_port == port and is_monitoring(each.name) for each in first.ports
+    )
     return ManifestFinding(
         PORT_CLASH,
         (
@@ -146,7 +154,7 @@ def _report(
         ),
         f"move container {second.name} to another port"
         + ("" if is_certain else ", or declare the port only where it is served"),
-        Severity.WRONG if is_certain else Severity.WARNING,
+        Severity.WRONG if is_certain else Severity.NOTE if is_templated else Severity.WARNING,
         about=kind_and_key_of(workload.template_of),
         subject=f"port {port}",
         field_path=f"{path}.ports",
@@ -186,6 +194,9 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
         is_running = other.replicas or other.kind == "DaemonSet"
         if daemon.kind != "DaemonSet" or not shared or not is_running:
             continue
+        pair, releases = (daemon.template_of, other.template_of), releases_of(manifests)
+        if releases.are_separate(*pair) and any(map(releases.is_undeployed, pair)):
+            continue  # they may be alternatives
         is_certain = _covers(daemon.spec, other.spec) or (
             other.kind == "DaemonSet" and _covers(other.spec, daemon.spec)
         )

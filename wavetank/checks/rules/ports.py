@@ -240,6 +240,11 @@ def _is_served_otherwise(
     return bool(wanted) and all(any(_reaches(s, (p,)) for s in exposed) for p in wanted)
 
 
+def _reaches_all(manifests: Manifests, workload: Workload, ports: Sequence[ContainerPort]) -> bool:
+    exposed = [port for each in services_of(manifests, workload) for port in each.spec.ports]
+    return all(any(_reaches(each, (port,)) for each in exposed) for port in ports)
+
+
 def _check_target_port(
     manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
 ) -> Iterator[ManifestFinding]:
@@ -270,8 +275,12 @@ def _check_target_port(
         or _is_served_otherwise(manifests, serving[0], ports)
     ):
         weight = Severity.WARNING  # probably for a feature that is switched off
+    elif is_secondary and _reaches_all(manifests, serving[0], ports):
+        weight = Severity.NOTE  # no declared port can have been meant
     is_note = weight is Severity.NOTE
-    detail = ", so it would go unused" if is_note else f" (declared: {listed or 'none'})"
+    detail = (
+        ", so it would go unused" if is_note and is_headless else f" (declared: {listed or 'none'})"
+    )
     yield ManifestFinding(
         NO_TARGET_PORT,
         (

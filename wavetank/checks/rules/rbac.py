@@ -170,6 +170,9 @@ def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
     for each in workloads:
         names = (each.name + suffix for suffix in ("", "-sa", "-serviceaccount"))
         name = next((name for name in names if (each.namespace, name) in idle), None)
+        account = f"ServiceAccount {each.namespace}/{name}"
+        if releases_of(manifests).are_separate(each.template_of, account):
+            continue
         if name and account_name_of(each) == "default" and _has_token(manifests, each):
             yield ManifestFinding(
                 UNUSED_ACCOUNT,

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import Any
 
+from wavetank.checks.call_graph import called_service
 from wavetank.checks.experiment import Experiment, request_ingress, request_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -21,6 +22,7 @@ from wavetank.invariants.operations.object_intent import (
     service_request_reaches_listening_pod,
     statefulset_pod_resolves_in_dns,
 )
+from wavetank.inventory.calls import all_calls
 from wavetank.inventory.runtime_objects import grants, has_operator
 from wavetank.inventory.workloads import (
     Workload,
@@ -171,12 +173,16 @@ def _judge_empty_service(
         return None, ""
     if meta.namespace == "kube-system" and not is_meant:
         return None, ""  # it selects the cluster's own pods
-    is_exposed = service.spec.type != "ClusterIP" or any(
+    is_routed = any(
         name == meta.name
         for ingress in manifests.of_kind("Ingress")
         for name, _ in _backends(ingress.spec.rest)
     )
+    is_exposed = is_routed or service.spec.type != "ClusterIP"
     is_spare = workloads and all(services_of(manifests, each) for each in near or workloads)
+    if releases_of(manifests).count > 1:  # the input then shows its clients
+        is_called = any(called_service(manifests, each) is service for each in all_calls(manifests))
+        is_spare, is_exposed = True, is_routed or is_called or service.spec.type == "LoadBalancer"
     return Severity.WARNING if is_spare and not (is_meant or is_exposed) else Severity.WRONG, ""
 
 
@@ -199,7 +205,9 @@ def find_closest_workload(
         same = sum(each.labels.get(key) == value for key, value in labels.items())
         return same + int(each.name == obj.metadata.name)
 
-    return sorted(filter(likeness, all_pod_sources(manifests)), key=likeness)[-1:]
+    releases = releases_of(manifests)
+    own = (e for e in all_pod_sources(manifests) if not releases.are_separate(obj, e.template_of))
+    return sorted(filter(likeness, own), key=likeness)[-1:]
 
 
 def find_meant_workload(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> str:

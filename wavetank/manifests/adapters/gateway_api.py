@@ -18,7 +18,7 @@ from wavetank.manifests.adapters.gateway_listeners import (
     namespace_labels,
     referent,
 )
-from wavetank.manifests.resource import Problem, Resource
+from wavetank.manifests.resource import Problem, Resource, is_placeholder
 from wavetank.model.services.gateway import (
     GROUP,
     NO_MATCHING_HOSTNAME,
@@ -167,7 +167,8 @@ def _check_parent(resource: Resource, inputs: Inputs, path: str, kind: str) -> I
         listeners,
         namespace_labels(inputs, resource.namespace, (each.selector for each in listeners)),
     )
-    if not reason:
+    is_unknown = any(map(is_placeholder, (*hostnames, *(each.hostname for each in concerned))))
+    if not reason or (reason == NO_MATCHING_HOSTNAME and is_unknown):
         return
     of_kind = [each for each in concerned if allows_kind(each, resource.kind)]
     if reason == NO_MATCHING_PARENT:
