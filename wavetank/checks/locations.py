@@ -178,5 +178,7 @@ def object_index(manifests: Manifests) -> ObjectIndex:
 def format_location(place: SourceLocation, *, with_template: bool = True) -> str:
     """Format a location as ``file:line``, followed by its Helm template if it has one."""
     file = "<stdin>" if place.file == STDIN_NAME else place.file
-    template = f" ({place.template})" if place.template and with_template else ""
+    is_other = not file.endswith(place.template[place.template.rfind("/") :])
+    is_named = with_template and place.template and (is_other or not place.release)
+    template = f" ({place.template})" if is_named else ""
     return f"{file}:{place.line}{template}"

@@ -54,10 +54,12 @@ def test_a_remote_reference_in_a_base_is_not_fetched(kustomize, server, field):
 
 def test_a_remote_resource_is_skipped_or_fetched_on_request(kustomize, server):
     files = BASE | {"base/kustomization.yaml": f"resources: [shop.yaml, '{server[0]}/far.yaml']"}
+    files["base/kustomization.yaml"] += "\npatches: [{path: size.yaml}]"
+    files["base/size.yaml"] = shop("replicas: 3") + shop("replicas: 3").replace("shop", "far")
     found = read(files, skip_remote=True)
-    assert replicas(found) == [{"default/shop": 2}]
+    assert replicas(found) == [{"default/shop": 3}]
     assert unread(found) == {"kustomization base": "excluded"}
-    assert replicas(read({}, download=True)) == [{"default/shop": 2, "default/far": 2}]
+    assert replicas(read({}, download=True)) == [{"default/shop": 3, "default/far": 3}]
 
 
 @pytest.mark.slow

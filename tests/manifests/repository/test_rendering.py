@@ -86,6 +86,14 @@ def test_required_values_can_be_given(helm):
     assert replicas(found) == [{"default/chart-chart": 3}] and not unread(found)
 
 
+def test_an_image_tag_that_a_pipeline_sets_is_undecided(helm):
+    files = {
+        name: text.replace("shop:1", "'shop:{{ .Values.tag }}'") for name, text in chart().items()
+    }
+    found = read(files)
+    assert replicas(found) and "'shop:'" in found.unread[0].reason
+
+
 def test_other_commands_render_one_directory(kustomize):
     write(OVERLAYS | {"nodes.yaml": THREE, "dev/kustomization.yaml": "resources: [gone]"})
     found = read_dump(["nodes.yaml", "prod"])

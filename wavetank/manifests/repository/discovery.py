@@ -22,7 +22,12 @@ from wavetank.manifests.repository.grouping import (
     join_files,
     separate_alternatives,
 )
-from wavetank.manifests.repository.helm import is_part_of_chart, local_dependencies, render_chart
+from wavetank.manifests.repository.helm import (
+    is_part_of_chart,
+    local_dependencies,
+    render_chart,
+    with_whole_images,
+)
 from wavetank.manifests.repository.kustomize import FILE_NAMES, Build
 from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
@@ -267,7 +272,8 @@ class _Survey:
         with draft.attempt():
             name = re.sub(r"[^a-z0-9]+", "-", self.space.settings(marker).get("name").lower())
             name = name[:53].strip("-") or "release"
-            draft.add(render_chart(draft, folder, name, list(map(draft.take, values))))
+            found = render_chart(draft, folder, name, list(map(draft.take, values)))
+            draft.add(with_whole_images(draft, each) for each in found)
             if not (draft.documents or draft.unread):
                 raise NotRendered("it renders no objects", VALUES_FIX, Obstacle.UNAVAILABLE)
         return [Root(path, (draft.finish(),), not self._is_top(folder))]

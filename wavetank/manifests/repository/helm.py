@@ -32,6 +32,7 @@ _STUB_KIND = "MissingDependency"
 _REMOTE_REFERENCE = re.compile(rb'"\$ref"\s*:\s*"(?!#)')
 _API_TEST = re.compile(rb'APIVersions\.Has\s+"([\w.-]+/v\d+/[A-Z]\w+)"')
 _BUILT_IN_API = re.compile(r"(apps|batch|policy|autoscaling|(networking|discovery)\.k8s\.io)/")
+_PARTIAL_IMAGE = re.compile(r'"image": "([:/][^"\\]*|[^"\\]*[:/])"')
 _KEY = re.compile(r"""([ -]*)["']?([\w./-]+)["']?:(?!\S)""")
 
 
@@ -185,6 +186,15 @@ def render_chart(
         own = (w for w in parsed.warnings if w.place.document == each.place.document)
         draft.warnings += [evolve(warning, place=found[-1].place) for warning in own]
     return found
+
+
+def with_whole_images(draft: Draft, document: Document) -> Document:
+    """Report and replace the images that lack a name or a tag, which a pipeline usually sets."""
+    if not document.is_built_in or not (found := _PARTIAL_IMAGE.search(document.text)):
+        return document
+    draft.skip(NotRendered(f"the image {found[1]!r} of {document.title} is incomplete", VALUES_FIX))
+    data = json.loads(_PARTIAL_IMAGE.sub('"image": "unknown"', document.text))
+    return Document.of(data, document.place).moved_to(document.place, document.item)
 
 
 def _locate(space: Workspace, folder: str, document: Document) -> Document:

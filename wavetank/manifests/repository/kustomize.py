@@ -6,6 +6,7 @@ plugins are removed from the copy unless the user allows them. The rest is built
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -13,6 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
+import yaml
 from attrs import evolve
 
 from wavetank.manifests.documents import Document, split_documents
@@ -28,6 +30,7 @@ from wavetank.support.errors import BadInput
 FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 
 _ORIGIN = "config.kubernetes.io/origin"
+_ORIGIN_PATH = re.compile(rf"(?m)^    {_ORIGIN}: \|\n      path: (.*)\n(?!      )")
 _REMOTE = re.compile(r"(?i)(git::)?([a-z][a-z0-9+]*://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])")
 _RESOURCE_FIELDS = ("resources", "bases", "components")
 _PLUGIN_FIELDS = ("generators", "transformers", "validators")
@@ -62,13 +65,14 @@ class Build:
         if self.options.plugins:
             self._flags |= {"--enable-alpha-plugins", "--enable-exec"}
         self._sources: dict[str, tuple[Document, ...]] = {}
-        self._seen: set[tuple[str, bool]] = set()
+        self._seen: dict[tuple[str, bool], list[NotRendered]] = {}
         self._copy(self.folder, {**(edits or {}), "buildMetadata": ["originAnnotations"]})
 
     def _copy(self, folder: str, edits: Mapping[str, Any], is_plugin: bool = False) -> None:
         if (folder, is_plugin) in self._seen:
+            self.left_out += self._seen[folder, is_plugin][:1]
             return
-        self._seen.add((folder, is_plugin))
+        self._seen[folder, is_plugin], before = [], len(self.left_out)
         data: dict[str, Any] = {}
         if file := kustomization_in(self.space, folder):
             self.draft.take(file)
@@ -89,9 +93,28 @@ class Build:
                 charts = settings.each(key)
                 data[key] = list(filter(None, (self._try(self._chart, home, c) for c in charts)))
         self._copy_files(folder, data)
+        if left_out := self.left_out[before:]:
+            self._seen[folder, is_plugin] = left_out
+            data["patches"] = list(self._targeted_patches(folder, data))
+            data.pop("patchesStrategicMerge", None)
         if not any(data[key] for key in data.keys() - {"apiVersion", "kind"}):
             data["resources"] = []  # kustomize refuses an empty file
         self.files[os.path.join(folder, FILE_NAMES[0])] = as_file(data)
+
+    def _targeted_patches(self, folder: str, data: dict[str, Any]) -> Iterator[Any]:
+        """Give each patch a target. Only then may it match nothing, as its object is left out."""
+        settings = Document.of(data, self.draft.place)
+        for each in (*settings.get("patchesStrategicMerge", []), *settings.get("patches", [])):
+            if isinstance(each, dict) and each.get("target"):
+                yield each
+                continue
+            entry = each if isinstance(each, dict) else {"patch": each}
+            text = str(entry.get("path") or entry.get("patch"))
+            if content := self.files.get(os.path.normpath(os.path.join(folder, text))):
+                text = content.decode(errors="replace")
+            for patch in parse_text("patch", text).documents:
+                target = {"kind": patch.get("kind"), "name": patch.name}
+                yield {"patch": yaml.safe_dump(json.loads(patch.text)), "target": target}
 
     def _try(self, step: Callable[..., Any], *arguments: Any) -> Any:
         """Go on after an error, so that the other files are known to belong to this build."""
@@ -176,16 +199,34 @@ class Build:
         try:
             output = run_kustomize(self.space, self.files, self.folder, *sorted(self._flags))
         except NotRendered as why:
-            if self.left_out and re.search(r"no (resource )?match|nothing selected", why.reason):
-                return []  # it patches what was left out
+            if self.left_out and re.search(
+                r"no (resource )?match|nothing selected|var '", why.reason
+            ):
+                return []  # it refers to what was left out
             raise
         rewrite = rewrite or (lambda text: substitute_known(text, self.options.variables))
-        return [each for text in split_text(output) for each in self._parse(rewrite(str(text)))]
+        return [each for text in split_text(output) for each in self._objects(rewrite(str(text)))]
+
+    def _objects(self, text: str) -> list[Document]:
+        """Parse an object once, however many overlays leave it unchanged."""
+        origin = _ORIGIN_PATH.search(text)
+        path = os.path.normpath(os.path.join(self.folder, origin[1])) if origin else ""
+        with self.draft.attempt():
+            if not origin or path not in self.files:
+                return list(self._parse(text))
+            key = (
+                "built",
+                path,
+                self.files[path],
+                text.replace(origin[0], "").encode(errors="replace"),
+            )
+            return self.space.renderer.once(key, lambda: list(self._parse(text)))
+        return []
 
     def _parse(self, text: str) -> Iterator[Document]:
         parsed = parse_text(self.draft.place.file, text)
         for error in parsed.unread:
-            self.draft.skip(NotRendered(f"an object does not parse once built: {error.reason}"))
+            raise NotRendered(f"an object does not parse once built: {error.reason}")
         for document in parsed.documents:
             notes = document.get("metadata.annotations", {})
             origin = parse_mapping(str(notes.pop(_ORIGIN, "")), self.draft.place.file)
