@@ -13,6 +13,7 @@ CASES = Path(__file__).with_name("gate_cases")
 
 SILENT = (0, "", "")
 ANSWERS = {
+    "advice-null-does-not-help": (1, "upgrade-rejected", "fix: .*kubectl patch"),
     "argo-anti-affinity": (1, "rollout-stuck drain-unschedulable", "affinity"),
     "argo-header-route": (1, "argo-rollout-invalid", "setHeaderRoute"),
     "argo-pause-in-days": (1, "argo-rollout-invalid", "duration"),
@@ -25,6 +26,7 @@ ANSWERS = {
     "gateway-backend-kind": (1, "route-backend-missing", "InvalidKind"),
     "gateway-cert-missing": (1, "gateway-certificate-missing", "web-tls"),
     "gateway-listenerset-not-allowed": (1, "gateway-listener-invalid", "NotAllowed"),
+    "helm4-same-port": (1, "upgrade-rejected", "duplicate entries"),
     "hook-creates-named-secret": SILENT,
     "hook-needs-external-secret": (1, "install-waits-for-hook", "from ExternalSecret shop/ledger"),
     "hook-uses-object-of-other-release": SILENT,
@@ -38,6 +40,7 @@ ANSWERS = {
     "newline-in-name": (0, "rbac-missing-role", "error::planted"),
     "nfs-volume-is-not-attached": SILENT,
     "null-annotation": SILENT,
+    "only-a-release-and-a-gateway": (3, "", "skipped 1 release"),
     "operator-moves-its-primary": (3, "drain-depends-on-operator", "operator of Cluster books"),
     "pdb-wrong-group": (2, "", "use policy/v1"),
     "policy-cidr-host-bits": (2, "", "StrictIPCIDRValidation"),
@@ -47,6 +50,7 @@ ANSWERS = {
     "scratch-volume-above-storage-limit": (0, "emptydir-exceeds-storage-limit", "10Gi.*1Gi"),
     "service-name-digit": SILENT,
     "sops-secret": SILENT,
+    "variable-twice-under-server-side-apply": (1, "upgrade-rejected", "duplicate entries"),
 } | {each.stem: SILENT for each in sorted(CASES.glob("*.fixed.yaml"))}
 """The exit code, the ids of all findings above a note, and a pattern for the cause."""
 
@@ -71,3 +75,12 @@ def test_whatif_leaves_a_primary_to_its_operator(question, code, capsys):
     output = capsys.readouterr().out
     assert ("operator of Cluster books" in output) == (code == 3)
     assert "blocked" not in output
+
+
+def test_feasible_leaves_a_primary_to_its_operator(capsys):
+    assert main(["feasible", str(CASES / "operator-moves-its-primary.yaml"), "--drain", "w1"]) == 3
+    assert "operator must release: books-1" in capsys.readouterr().out
+
+
+def test_every_case_has_an_answer():
+    assert {each.stem.removesuffix(".old") for each in CASES.iterdir()} == set(ANSWERS)

@@ -9,6 +9,7 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.rules import containers, declared, misconfigurations, missing_pods, rollouts
 from wavetank.checks.shortages import restate_reasons
+from wavetank.inventory.runtime_objects import has_named_creator
 from wavetank.manifests import Manifests
 
 REPLACEMENTS = {"": "wavetank.checks.rules:declared"}
@@ -27,3 +28,8 @@ def suspect_misconfigurations(manifests: Manifests) -> Iterator[ManifestFinding]
 def explain_shortage(finding: ManifestFinding) -> ManifestFinding:
     """Return the finding with the solver's constraints restated, as the checks now yield it."""
     return evolve(finding, story=restate_reasons(finding.story))
+
+
+def is_created_at_runtime(manifests: Manifests, kind: str, name: str) -> bool:
+    """Return whether something creates a Secret or ConfigMap of this name, in any namespace."""
+    return name in manifests.promised or has_named_creator(manifests, f"{kind} /{name}")

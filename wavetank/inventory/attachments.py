@@ -17,7 +17,7 @@ from wavetank.model.api.carried import text_of, within
 from wavetank.model.api.claims import BY_HAND, DEFAULT_CLASS, class_name
 from wavetank.model.api.storage import PersistentVolumeClaim
 
-_UNATTACHED = re.compile(
+UNATTACHED_STORAGE = re.compile(
     r"^(?!.*(iscsi|nvmeof|longhorn|rbd|profile))"
     r".*(local|host-?path|lvm|zfs|nfs|efs|file|smb|cifs|cephfs|fuse|s3)"
 )
@@ -28,7 +28,7 @@ def _attaches(manifests: Manifests, driver: str) -> bool:
     for each in manifests.of_kind("CSIDriver"):
         if each.metadata.name == driver:
             return each.spec.rest.get("attachRequired") is not False
-    return not _UNATTACHED.search(driver)
+    return not UNATTACHED_STORAGE.search(driver)
 
 
 def _is_attached(manifests: Manifests, obj: Any) -> bool:

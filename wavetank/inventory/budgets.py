@@ -102,6 +102,8 @@ def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
         )
         pods = wanted.selected(meta.namespace, selector)
         owned = _group_by_owner(wanted, budget, pods)
+        if operator_of(each) and blocks_drains(each, owned):
+            continue
         status = compute_budget_status(each, owned) or PodDisruptionBudgetStatus()
         unready = [pod for pod in pods if pod.spec.node_name and is_unready(pod)]
         healthy = sum(own.pods for own in owned) - len(unready)
@@ -120,6 +122,16 @@ def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
             if status.expected_pods
             else "its expected pod count cannot be determined",
         )
+
+
+def list_operated_pods(wanted: PodDemand, nodes: Sequence[str]) -> Iterator[str]:
+    """Yield the pods on these nodes whose budget is left out, as only its operator lifts it."""
+    evaluated = {each.name for each in build_disruption_budgets(wanted)} if nodes else set()
+    for each in wanted.manifests.of_kind(PodDisruptionBudget.kind) if nodes else ():
+        meta = each.metadata
+        if format_object_name(each.kind, meta.namespace, meta.name) not in evaluated:
+            pods = wanted.selected(meta.namespace, each.spec.selector)
+            yield from (pod.metadata.name for pod in pods if pod.spec.node_name in nodes)
 
 
 def _group_by_owner(

@@ -55,7 +55,7 @@ def has_operator(manifests: Manifests) -> bool:
     return manifests.may_make_more_pods or grants(manifests, ("create",), WORKLOAD_RESOURCES)
 
 
-def is_created_at_runtime(manifests: Manifests, title: str) -> bool:
+def has_named_creator(manifests: Manifests, title: str) -> bool:
     """Return whether something is configured to create an object such as ``Secret shop/db``.
 
     Either its creation is requested, or a role allows it and a program's settings name the object.

@@ -14,7 +14,7 @@ from wavetank.inventory.generated_secrets import SECRET_SOURCES, generated_secre
 from wavetank.inventory.kinds import KINDS_WITH_PODS
 from wavetank.inventory.permissions import account_name_of
 from wavetank.inventory.placeholders import config_references
-from wavetank.inventory.runtime_objects import creators_of, is_created_at_runtime
+from wavetank.inventory.runtime_objects import creators_of, has_named_creator
 from wavetank.inventory.similar_names import is_typo
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
@@ -146,7 +146,7 @@ def _count_unsupplied_secrets(manifests: Manifests) -> int:
         if each.kind == "Secret" and not each.optional
     }
     return sum(
-        not is_created_at_runtime(manifests, title) and not any(_suppliers(manifests, title, user))
+        not has_named_creator(manifests, title) and not any(_suppliers(manifests, title, user))
         for title, user in users.items()
         if title not in declared_names(manifests)
     )

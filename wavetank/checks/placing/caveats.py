@@ -24,7 +24,7 @@ from wavetank.inventory.assumptions import (
     find_assumptions,
     has_stricter_replacement,
 )
-from wavetank.inventory.budgets import is_unready
+from wavetank.inventory.budgets import is_unready, list_operated_pods
 from wavetank.inventory.demand import PodDemand
 from wavetank.inventory.devices import list_device_assumptions, list_unknown
 from wavetank.model.api.container_validation import may_be_overcommitted
@@ -86,6 +86,7 @@ def list_unevaluated(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     about["replacement pods whose requests a LimitRange increases (use whatif)"] = [
         title for title, old, new in _resized_replacements(wanted, question) if _exceeds(new, old)
     ]
+    about["pods that their operator must release"] = [*list_operated_pods(wanted, question.drain)]
     missing = wanted.admission.missing
     about["RuntimeClasses missing from the input"] = sorted(missing["RuntimeClass"])
     return _format_lines(about)

@@ -98,11 +98,23 @@ def _suspect_declared_behaviour(
             ),
         )
         return
+    causes, declared = {}, behaviours.values()
+    if any(each.liveness_probe or startup_probe(each) for each in workload.spec.containers):
+        causes["by its liveness or startup probe"] = (
+            "add a startupProbe that covers the startup time, or probe an open port with a longer "
+            "timeoutSeconds"
+        )
+    if any(each.memory or each.leaks for each in declared):
+        causes["for lack of memory"] = "raise the memory limit if it is OOMKilled"
+    if not causes or any(each.ends_after is not None or each.binds for each in declared):
+        causes["by its own exit"] = "keep it running, or use a Job"
     yield ManifestFinding(
         KILLED,
-        (f"a container of {workload.title} is killed when it behaves as its annotation declares",),
-        "add a startupProbe that covers the startup time, probe an open port with a longer "
-        "timeoutSeconds, or raise the memory limit if it is OOMKilled",
+        (
+            f"a container of {workload.title} is stopped {' or '.join(causes)} when it behaves as "
+            "its annotation declares",
+        ),
+        "; ".join(causes.values()),
         about=kind_and_key_of(owner),
         experiment=Experiment(
             healthy_container_does_not_restart_loop, (owner,), OBSERVATION_STEPS, "", settings

@@ -33,7 +33,7 @@ from wavetank.inventory.placeholders import (
     class_references,
     config_references,
 )
-from wavetank.inventory.runtime_objects import creating_jobs, is_created_at_runtime
+from wavetank.inventory.runtime_objects import creating_jobs, has_named_creator
 from wavetank.inventory.suppliers import declared_names
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
@@ -104,7 +104,7 @@ def _check_workloads(manifests: Manifests) -> Iterator[ManifestFinding]:
             if each.name in present or each.name in generated_secrets(manifests):
                 if each.entries:
                     yield from _check_keys(manifests, workload, each, present.get(each.name))
-            elif not is_created_at_runtime(manifests, each.name):
+            elif not has_named_creator(manifests, each.name):
                 reported.add(each.name)
                 missing = report_missing(workload, each)
                 yield (
@@ -259,7 +259,7 @@ def _check_keys(
         data = FrozenMap(dict.fromkeys(keys, BLANK_SECRET_VALUE))
         obj = Secret(ObjectMeta(name, workload.namespace), data=data)
     if creating_jobs(manifests, needed.name) or (
-        not obj.data and is_created_at_runtime(manifests, needed.name)
+        not obj.data and has_named_creator(manifests, needed.name)
     ):
         return
     for key in needed.entries:

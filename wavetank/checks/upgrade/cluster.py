@@ -11,6 +11,7 @@ from attrs import evolve, frozen
 from wavetank.checks.small_cluster import estimate_pods, isolate_objects
 from wavetank.checks.upgrade.patches import patch_for
 from wavetank.checks.upgrade.plan import Change, Upgrade
+from wavetank.inventory.attachments import mark_if_unattached
 from wavetank.inventory.configuration import build_kube_config
 from wavetank.inventory.installation import as_initial_object, as_installed
 from wavetank.inventory.nodes import get_or_generate_nodes
@@ -157,7 +158,7 @@ def _with_storage(
     added = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in sorted(names)]
     if not any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes):
         added.append(DEFAULT_STORAGE_CLASS)
-    return (*added, *given)
+    return (*(mark_if_unattached(Manifests(()), each) for each in added), *given)
 
 
 def _class_names(obj: Any) -> Iterator[str | None]:
