@@ -16,6 +16,7 @@ from wavetank.checks.routine_operations import OperationsResult
 from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests, why_not_simulated
 from wavetank.checks.upgrade.plan import plan_upgrade, with_surroundings
 from wavetank.checks.upgrade.releases import plan_releases
+from wavetank.extensions import loaded_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.inventory.kinds import describe_unchecked_input
 from wavetank.inventory.workloads import kind_and_key_of
@@ -25,6 +26,7 @@ from wavetank.manifests.documents import digest_of
 from wavetank.manifests.located_yaml import LocatedError
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.repository import Environment, Renderer, read_repository
+from wavetank.manifests.unmodelled_kinds import find_pod_field
 from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.support.deadlines import time_limit
 from wavetank.support.errors import BadInput
@@ -106,7 +108,10 @@ def _check_each(
             empty = Manifests((), unread=manifests.unread)
             result = evolve(result, manifests=empty, not_hunted=why, result=stopped)
         elif manifests.objects or manifests.resources:
-            result = check_manifests(manifests, own, focus=focus)
+            try:
+                result = check_manifests(manifests, own, focus=focus)
+            except KeyboardInterrupt:  # keep the results of the other environments
+                result = evolve(result, result=evolve(result.result, interrupted=True))
         else:
             result = evolve(result, manifests=manifests)
         results.append((name, result))
@@ -114,7 +119,9 @@ def _check_each(
 
 
 def _undecided_if_empty(checked: CheckResult) -> CheckResult:
-    if checked.workloads or checked.is_undecided or not checked.manifests.unread:
+    manifests = checked.manifests
+    is_operated = not loaded_extensions() and any(map(find_pod_field, manifests.resources))
+    if checked.workloads or checked.is_undecided or not (manifests.unread or is_operated):
         return checked
     return evolve(checked, not_hunted="no workload was checked: what was read contains none")
 

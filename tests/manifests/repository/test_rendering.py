@@ -74,6 +74,19 @@ def test_local_dependencies_and_libraries_are_part_of_their_chart(helm):
     }
 
 
+def test_a_disabled_dependency_is_checked_alone(helm):
+    needs = "dependencies: [{name: db, version: 1.x, repository: 'file://../db', condition: use}]"
+    found = read(chart("web", needs) | chart("db") | {"web/values.yaml": "use: false"})
+    assert replicas(found) == [{"default/db-db": 2}, {"default/web-web": 1}]
+
+
+def test_an_uncommitted_secret_file_spares_the_workloads(kustomize):
+    text = "resources: [shop.yaml]\nsecretGenerator: [{name: a, envs: [.env]}]"
+    found = read(BASE | {"base/kustomization.yaml": text})
+    assert replicas(found) and unread(found) == {"kustomization base": "failed"}
+    assert unread(read({}, exclude=(".env",))) == {"kustomization base": "excluded"}
+
+
 def test_each_values_file_is_an_environment(helm):
     files = {"chart/values-dev.yaml": "replicas: 1", "chart/values-prod.yaml": "replicas: 4"}
     assert replicas(read(chart() | files)) == [{"default/chart-chart": n} for n in (1, 4)]

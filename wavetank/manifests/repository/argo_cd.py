@@ -49,7 +49,7 @@ def _render_source(draft: Draft, owner: Document, source: Document) -> list[Docu
         url, _, chart = url.rpartition("/")
     if chart:
         _value_files(draft, owner, source, "", "")  # a change to them changes what is skipped
-        root = folder = pull_chart(space, url, chart, source.get("targetRevision"))
+        root = folder = pull_chart(draft, url, chart, source.get("targetRevision"))
     else:
         root = _checkout(draft, source, source.get("path"))
         folder = directory_in(draft, root, source.get("path"))

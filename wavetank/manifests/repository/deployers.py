@@ -95,7 +95,11 @@ def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
 
 def _with_objects_to_check(space: Workspace, release: Release) -> Release:
     """Remove the objects that stand for releases, and those that the user has excluded."""
-    kept, unread = [], list(release.unread)
+    kept = []
+    unread = [
+        evolve(each, obstacle=Obstacle.EXCLUDED) if space.excludes_title(each.title) else each
+        for each in release.unread
+    ]
     for each in release.documents:
         if is_deployer(each):
             continue

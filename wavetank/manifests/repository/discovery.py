@@ -103,6 +103,8 @@ class _Survey:
         self.unread: list[Unread] = []
         self.in_builds: set[str] = set()
         self.seen: set[str] = set()
+        self.dependencies: set[str] = set()
+        self.templates: set[str] = set()
 
     def add_marker(self, path: str) -> bool:
         """Add a file if it marks a chart or a kustomization, and return whether it does."""
@@ -160,6 +162,7 @@ class _Survey:
         """Render all roots. Those that may deploy others come first, to save rendering those."""
         candidates = [*self._kustomizations(), *self._charts(), *self._directories()]
         candidates.sort(key=lambda c: (not c.may_deploy, not self._is_entry(c), c.path.count("/")))
+        candidates.sort(key=lambda c: _is_below(self.real(c.path), list(self.dependencies)))
         done: dict[_Candidate, tuple[list[str], list[Root], set[str]]] = {}
 
         def render(each: _Candidate) -> None:
@@ -230,7 +233,7 @@ class _Survey:
         return [Root(folder, (draft.finish(),), is_separate)]
 
     def _charts(self) -> Iterator[_Candidate]:
-        space, parts = self.space, set()
+        space, parts = self.space, self.dependencies
         for marker in self.charts:
             with suppress(BadInput, NotRendered):  # it is reported when the chart is rendered
                 local = local_dependencies(space, os.path.dirname(marker) or ".")
@@ -240,7 +243,7 @@ class _Survey:
                     self.in_builds.add(self.real(marker))
         for marker in self.charts:
             folder, real = os.path.dirname(marker) or ".", self.real(marker)
-            if real in self.in_builds or (real in parts and not self._is_top(folder)):
+            if real in self.in_builds:
                 continue
             files = [path for path, _ in space.tree.walk(folder)]
             templates = b"".join(self._content(p) for p in files if "/templates/" in p)
@@ -264,6 +267,9 @@ class _Survey:
 
     def _install(self, marker: str, values: list[str], markers: Sequence[str]) -> list[Root]:
         folder = path = os.path.dirname(marker) or "."
+        own = self.real(folder) + "/templates/"
+        if not self._is_top(folder) and any(each.startswith(own) for each in self.templates):
+            return []  # it was checked as a dependency
         draft = self._draft("chart", marker)
         if markers[0] != marker:
             path = markers[0]
@@ -274,6 +280,8 @@ class _Survey:
             name = name[:53].strip("-") or "release"
             found = render_chart(draft, folder, name, list(map(draft.take, values)))
             draft.add(with_whole_images(draft, each) for each in found)
+            files = (self.real(each.place.file) for each in found)
+            self.templates.update(each for each in files if not each.startswith(own))
             if not (draft.documents or draft.unread):
                 raise NotRendered("it renders no objects", VALUES_FIX, Obstacle.UNAVAILABLE)
         return [Root(path, (draft.finish(),), not self._is_top(folder))]

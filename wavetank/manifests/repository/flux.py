@@ -192,14 +192,14 @@ def _chart(draft: Draft, owner: Document, known: KnownObjects) -> tuple[str, lis
         spec, namespace = source.part("spec"), source.namespace
         if ref.get("kind") == "OCIRepository":
             url, _, name = spec.get("url").rpartition("/")
-            return pull_chart(space, url, name, spec.get("ref.semver") or spec.get("ref.tag")), []
+            return pull_chart(draft, url, name, spec.get("ref.semver") or spec.get("ref.tag")), []
     ref, name = spec.part("sourceRef"), spec.get("chart")
     if ref.get("kind") == "HelmRepository":
         source = _source(draft, ref, namespace, known)
         if source is None and space.renderer.options.download:
             raise _absent_source(draft, ref)
         url = source.get("spec.url") if source else ""
-        root = folder = pull_chart(space, url, name, spec.get("version"))
+        root = folder = pull_chart(draft, url, name, spec.get("version"))
     else:
         root, path = _locate(draft, ref, namespace, name, known)
         folder = directory_in(draft, root, path)

@@ -41,8 +41,10 @@ def as_file(data: Any) -> bytes:
     return json.dumps(data, ensure_ascii=False, default=str).encode(errors="replace")
 
 
-def pull_chart(space: Workspace, url: str, name: str, version: str) -> str:
+def pull_chart(draft: Draft, url: str, name: str, version: str) -> str:
     """Download a chart, if that is allowed, and return its directory."""
+    space = draft.space
+    draft.require_included(draft.place.file)
     if url.startswith(("@", "alias:")):
         source = ["--", f"{url.removeprefix('@').removeprefix('alias:')}/{name}"]
     elif "://" in url and not url.startswith("oci://"):
@@ -115,7 +117,7 @@ def chart_files(
             raise NotRendered(f"its dependency {name} is not in {space.shown(folder)}/charts")
         elif stubs is None or space.renderer.options.download:
             version = _locked_version(files, name) or str(entries[-1].get("version", ""))
-            subcharts[f"charts/{name}"] = pull_chart(space, each.get("repository"), name, version)
+            subcharts[f"charts/{name}"] = pull_chart(draft, each.get("repository"), name, version)
         else:
             stubs.append(name)
             entries[-1]["version"] = "0.0.0"

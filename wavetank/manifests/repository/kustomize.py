@@ -86,6 +86,8 @@ class Build:
                 as_plugin = is_plugin or name in _PLUGIN_FIELDS
                 kept = (self._try(self._resource, folder, str(e), as_plugin) for e in entries if e)
                 data[key] = list(filter(None, kept))
+            elif isinstance(entries, list) and name == "secretgenerator":
+                data[key] = [each for each in entries if self._has_secret_files(folder, each)]
             elif isinstance(entries, list) and name.startswith("helmchart"):
                 settings = Document.of(data, self.draft.place)
                 home = os.path.join(folder, settings.get("helmGlobals.chartHome") or "charts")
@@ -155,6 +157,17 @@ class Build:
                 if os.path.basename(path) not in FILE_NAMES:
                     self.files[path] = self.space.tree.read(path)
         return entry
+
+    def _has_secret_files(self, folder: str, generator: Any) -> bool:
+        """The files of a generated Secret are often not committed. The rest can still be built."""
+        for each in _file_references(generator):
+            if not (_REMOTE.match(each) or self.space.tree.is_file(f"{folder}/{each}")):
+                path = self.space.shown(f"{folder}/{each}")
+                obstacle = Obstacle.EXCLUDED if self.space.excludes(path) else Obstacle.FAILED
+                fix = "create the file with placeholder values, or --exclude it"
+                self.left_out.append(NotRendered(f"{path} does not exist", fix, obstacle))
+                return False
+        return True
 
     def _copy_files(self, folder: str, data: Any) -> None:
         for reference in _file_references(data):

@@ -99,6 +99,7 @@ def checkout_of(draft: Draft, url: str, revision: str, path: str) -> str:
     is_likely = is_namesake or (not remotes and path.strip("./"))
     if address in remotes or (is_likely and space.tree.is_dir(f"{root}/{path}")):
         return root
+    draft.require_included(draft.place.file)
     fetch = ("git", "fetch", "--quiet", "--depth=1", "--", url, revision or "HEAD")
     checkout = ("git", "checkout", "--quiet", "FETCH_HEAD")
     try:
