@@ -283,6 +283,10 @@ class SimulatedTimeSimulation(ProcessSimulation):
                 stem = _SUFFIX.sub("", object_name(seen.obj))
                 self._late_creations.setdefault(stem, []).append(self.agenda.now)
 
+    def _is_routine(self, request: IncomingRequest) -> bool:
+        """Return whether a request only keeps a lease, or a watch that has timed out."""
+        return self._is_electing or ("watch=" in request.target and self._has_jumped)
+
     def _may_fail(self, request: IncomingRequest) -> bool:
         return not self._is_electing and super()._may_fail(request)
 

@@ -354,7 +354,7 @@ class ProcessSimulation(OperatorSimulation):
         self._failed.discard(shape)
         if fault is not None and isinstance(answer, ServerResponse) and answer.code >= 400:
             self._failed.add(shape)
-        if shape not in self._repeated or fault is not None:
+        if fault is not None or not (shape in self._repeated or self._is_routine(request)):
             self._repeated.add(shape)
             self._note_activity()
         self._idle_at_request = self._idle
@@ -365,6 +365,9 @@ class ProcessSimulation(OperatorSimulation):
             self._timeouts[answer.watch] = self._operator_time() + (answer.seconds or inf)
             answer = evolve(answer, seconds=0)
         return answer, fault
+
+    def _is_routine(self, request: IncomingRequest) -> bool:
+        return False
 
     def _has_new_status(self, before: ControlPlane) -> bool:
         """Return whether a custom resource's status has changed in more than its times."""
