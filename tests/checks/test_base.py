@@ -219,3 +219,32 @@ def test_random_values_are_no_change_and_other_charts_are_not_rendered(judge):
 def test_a_chart_that_stops_rendering_fails_and_deletes_nothing(judge):
     code, found, change = judge(chart("a", idle()), chart("a", idle(image="{{ .No.such }}")))
     assert (code, found, change["removed"]) == (2, {}, [])
+
+
+@needs_helm
+@pytest.mark.slow
+def test_a_template_that_the_values_turn_off_is_named(run):
+    commit(chart("a", idle()))
+    put({"k8s/a/templates/pdb.yaml": "{{ if .Values.pdb }}kind: Wrong{{ end }}"})
+    code, text = run()
+    assert code == 0
+    assert "(with these values): k8s/a/templates/pdb.yaml" in text
+    assert "touches no manifest" not in text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("before", "code"), [(0, 1), (1, 0)])
+def test_a_counterexample_counts_only_if_the_base_has_none(before, code, run):
+    rule = """
+from wavetank import always
+
+@always("kube")
+def no_pods(plane):
+    "There is no pod."
+    yield from ("a pod exists" for _ in plane.objects("Pod"))
+"""
+    commit({"rule.py": rule, "k8s/all.yaml": [workload(replicas=before)]})
+    put([workload(replicas=1, pods=template(image="web:2"))])
+    result, text = run("--with=rule.py", "--faults=none", "--steps=30")
+    assert result == code
+    assert ("already in the base: 1 error" in text) == (code == 0)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
 
 from attrs import evolve, fields, frozen
 
@@ -20,6 +22,7 @@ from wavetank.checks.comparison.versions import Versions
 from wavetank.checks.environments import merge_results, prepare
 from wavetank.checks.findings import Severity
 from wavetank.checks.runner import CheckOptions, CheckResult
+from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository
 from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.support.deadlines import time_limit
@@ -66,6 +69,8 @@ class _Comparison:
         except KeyboardInterrupt:
             is_interrupted = True
         scope = _merged(str(self.revision), scopes)
+        if not scope.unread:
+            scope = evolve(scope, without_effect=tuple(self._without_effect(bool(scope.releases))))
         merged = merge_results(results) if results else options.empty_result()
         return evolve(
             merged,
@@ -75,6 +80,24 @@ class _Comparison:
             workloads=len(scope.simulated),
             change=scope,
         )
+
+    def _without_effect(self, has_effect: bool) -> Iterator[str]:
+        """Yield the changed files that alter no object, such as a template that values turn off.
+
+        Values and helpers can alter any object, so they are listed only if none changes.
+        """
+        sources, altered = set[str](), set[str]()
+        for pair in self.versions.pairs:
+            for name, each in (*pair.before.items(), *pair.after.items()):
+                (altered if name in pair.changed else sources).add(each.place.file)
+        sources, altered = (set(map(os.path.realpath, each)) for each in (sources, altered))
+        tops = list(map(os.path.realpath, self.options.paths))
+        for path in map(Path, sorted(self.revision.files.keys() - altered)):
+            is_input = path.suffix in (*SUFFIXES, ".tpl") and any(map(path.is_relative_to, tops))
+            charts = [each for each in path.parents if is_input and (each / "Chart.yaml").exists()]
+            is_template = charts and charts[0] / "templates" in path.parents and path.name[0] != "_"
+            if is_template or (not has_effect and (charts or str(path) in sources)):
+                yield os.path.relpath(path)
 
     def _judge(self, pair: Pair, results: list[tuple[str, CheckResult]]) -> Iterator[ChangeScope]:
         if not (pair.changed or pair.orphans) or not pair.new.releases:

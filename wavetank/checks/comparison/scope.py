@@ -21,6 +21,7 @@ class ChangeScope:
     - ``added``, ``edited``, ``removed``: its objects, and ``releases``: theirs.
     - ``simulated``: the workloads that were simulated, because they change or depend on a change.
     - ``unmodelled``: its objects whose effects wavetank cannot simulate.
+    - ``without_effect``: its manifests and templates that yield the same objects as before, if any.
     - ``unread``: what it touches that could not be read. ``excluded``: the same, by choice.
     - ``untouched``: what could not be read either, but is the same in the base.
     - ``existing``, ``resolved``: the findings of the base that remain, and those that are gone.
@@ -33,6 +34,7 @@ class ChangeScope:
     releases: tuple[str, ...] = ()
     simulated: tuple[str, ...] = ()
     unmodelled: tuple[str, ...] = ()
+    without_effect: tuple[str, ...] = ()
     unread: tuple[Unread, ...] = ()
     excluded: tuple[Unread, ...] = ()
     untouched: tuple[Unread, ...] = ()
@@ -44,6 +46,8 @@ class ChangeScope:
         """Why there was nothing to check, or "" if there was something."""
         if self.added or self.edited or self.removed or self.unread:
             return ""
+        if self.without_effect and not self.excluded:
+            return "the change alters no rendered object"
         return f"the change touches {'only excluded input' if self.excluded else 'no manifest'}"
 
     def as_json(self) -> dict[str, Any]:
@@ -73,6 +77,7 @@ class ChangeScope:
         invalid = [each for each in self.untouched if each.obstacle is Obstacle.INVALID]
         for label, names in (
             ("changed, but its kind is not simulated", self.unmodelled),
+            ("changed, but renders as before (with these values)", self.without_effect),
             ("changed, but excluded", [each.title for each in self.excluded]),
             (
                 "invalid, but not changed",
