@@ -245,6 +245,16 @@ def no_pods(plane):
 """
     commit({"rule.py": rule, "k8s/all.yaml": [workload(replicas=before)]})
     put([workload(replicas=1, pods=template(image="web:2"))])
-    result, text = run("--with=rule.py", "--faults=none", "--steps=30")
+    result, text = run("--with=rule.py", "--user-operations=rollout", "--steps=30")
     assert result == code
     assert ("already in the base: 1 error" in text) == (code == 0)
+
+
+@pytest.mark.parametrize(("options", "code"), [([], 0), (["ServerSideApply=true"], 1)])
+def test_an_application_says_how_it_is_applied(options, code, judge):
+    url = "https://example.com/shop.git"
+    git("remote", "add", "origin", url)
+    spec = {"source": {"repoURL": url, "path": "web"}, "syncPolicy": {"syncOptions": options}}
+    application = obj("Application", "web", "argoproj.io/v1alpha1", spec=spec)
+    old = {"k8s/app.yaml": [application], "web/all.yaml": [idle()]}
+    assert judge(old, {"web/all.yaml": [idle(**TWICE)]})[0] == code

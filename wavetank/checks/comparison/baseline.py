@@ -14,8 +14,11 @@ from wavetank.inventory.suppliers import THE_CLUSTER, declared_names, find_suppl
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
 
-REGRESSIONS = ("rollout-outage", "hpa-replicas-conflict", "webhook-deadlock")
-"""These stop pods or traffic for a while: a choice in a new workload, an error in a running one."""
+REGRESSIONS = (
+    *("rollout-outage", "hpa-replicas-conflict", "webhook-deadlock"),
+    *("emptydir-exceeds-storage-limit", "heap-exceeds-memory-limit"),
+)
+"""These stop pods or traffic at times: a choice in a new workload, an error in a running one."""
 
 MIN_OUTSIDE_SECRETS = 3
 """A base that lacks this many Secrets evidently creates its Secrets outside the repository."""

@@ -22,12 +22,14 @@ from wavetank.checks.upgrade.plan import Upgrade, entries_of, plan_between
 from wavetank.checks.upgrade.releases import is_same, plan_releases
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.inventory.generated_secrets import SECRET_SOURCES
+from wavetank.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import in_canonical_order
+from wavetank.manifests.repository import Environment
+from wavetank.manifests.resource import Resource
 from wavetank.runs.run import Run
 from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
@@ -54,14 +56,15 @@ def judge_environment(
     old, new = versions
     new = _with_unreadable(old, new) if pair.is_upgrade else new
     focus = _focus(pair, old, new)
-    upgrades = list(plan_releases(old, new, tool, is_narrow=True)) if pair.is_upgrade else []
+    running, wanted = _with_owners(old, pair.old), _with_owners(new, pair.new)
+    upgrades = list(plan_releases(running, wanted, tool, is_narrow=True)) if pair.is_upgrade else []
     # The upgrade rolls a new image out, and no other operation depends on the image.
     operations = () if pair.is_routine and not options.is_custom else tuple(OperationKind)
     try:
         base = check_manifests(
             old,
             evolve(options, all_traces=False),
-            upgrades=[_unchanged(each, old) for each in upgrades],
+            upgrades=[_unchanged(each, running) for each in upgrades],
             focus=focus,
             is_known=lambda finding: True,
             inject_faults=False,
@@ -93,6 +96,7 @@ def judge_environment(
     scope = ChangeScope(
         "",
         simulated=simulated,
+        environments=(pair.new.name,),
         unmodelled=tuple(
             each.title
             for each in new.resources
@@ -118,6 +122,13 @@ def _graded(
     return baseline.graded(finding, changed)
 
 
+def _with_owners(manifests: Manifests, environment: Environment) -> Manifests:
+    """Add the Flux and Argo CD objects, which say how their releases are applied."""
+    owners = filter(None, (each.owner for each in environment.releases))
+    added = (Resource.of(each.item, each.place) for each in owners)
+    return evolve(manifests, resources=(*manifests.resources, *added))
+
+
 def _with_unreadable(old: Manifests, new: Manifests) -> Manifests:
     """Keep the old version of what can no longer be read, which is not deleted."""
     lost = {each.title for each in new.unread}
@@ -138,6 +149,8 @@ def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
     before, after = entries_of(old), entries_of(new)
     changed = {n for n in before.keys() | after.keys() if not is_same(before.get(n), after.get(n))}
     changed |= pair.changed | pair.orphans
+    for name, sources in (*generated_secrets(old).items(), *generated_secrets(new).items()):
+        changed.update(name for each in sources if each.source.title in pair.changed)
     indexes, found = (Neighbourhoods(old), Neighbourhoods(new)), set(changed)
     for index in indexes:
         found |= index.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})

@@ -71,16 +71,19 @@ class Pair:
         names = {f'"{near[each].name}"' for each in gone}
         return {name for name, each in self.after.items() if any(n in each.text for n in names)}
 
-    @property
+    @cached_property
     def is_routine(self) -> bool:
-        """Whether nothing but images and version labels changes."""
+        """Whether nothing changes but images, variables with their tags, and version labels."""
         old, new = ({each.name for each in env.releases} for env in (self.old, self.new))
-        return not (self.added or self.removed or old != new) and all(
-            _ROUTINE_FIELD.search(path)
-            for name in self.changed
-            for path, _, _ in differences(
-                "", self.before[name].item.plain(), self.after[name].item.plain()
-            )
+        if self.added or self.removed or old != new:
+            return False
+        versions = ((self.before[n].item.plain(), self.after[n].item.plain()) for n in self.changed)
+        edits = [each for pair in versions for each in differences("", *pair)]
+        images = ((str(a), str(b)) for path, a, b in edits if path.endswith(".image"))
+        tags = [(a.rpartition(":")[2], b.rpartition(":")[2]) for a, b in images]
+        return all(
+            _ROUTINE_FIELD.search(path) or (path.endswith(".value") and (a, b) in tags)
+            for path, a, b in edits
         )
 
     @cached_property

@@ -19,6 +19,7 @@ class ChangeScope:
     """The change from ``base``. Objects are listed once for each environment.
 
     - ``added``, ``edited``, ``removed``: its objects, and ``releases``: theirs.
+    - ``environments``: those that it affects, in which the static checks ran.
     - ``simulated``: the workloads that were simulated, because they change or depend on a change.
     - ``unmodelled``: its objects whose effects wavetank cannot simulate.
     - ``without_effect``: its manifests and templates that yield the same objects as before, if any.
@@ -32,6 +33,7 @@ class ChangeScope:
     edited: tuple[str, ...] = ()
     removed: tuple[str, ...] = ()
     releases: tuple[str, ...] = ()
+    environments: tuple[str, ...] = ()
     simulated: tuple[str, ...] = ()
     unmodelled: tuple[str, ...] = ()
     without_effect: tuple[str, ...] = ()
@@ -67,6 +69,8 @@ class ChangeScope:
         objects = ("added", self.added), ("edited", self.edited), ("removed", self.removed)
         if counts := ", ".join(f"{len(names):,} {verb}" for verb, names in objects if names):
             yield "objects", f"{counts}, in {name_some(self.releases)}"
+            if self.environments:
+                yield "static checks", f"both versions of {name_some(self.environments)}"
             workloads = format_count(len(self.simulated), "workload")
             what = (
                 f"the upgrade, with {workloads} ({name_some(self.simulated)})"

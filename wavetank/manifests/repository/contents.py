@@ -42,6 +42,7 @@ class Release:
     - ``cluster``: its destination, unless that is the cluster of whatever deploys it.
     - ``is_literal``: the user named these files, so no placeholder in them is excused.
     - ``may_lack_values``: it comes from a chart whose real values are not all known.
+    - ``owner``: the Flux or Argo CD object that deploys it.
     - ``may_be_partial``: these files may be patches, examples or test data.
     """
 
@@ -53,6 +54,7 @@ class Release:
     cluster: str = ""
     is_literal: bool = False
     may_lack_values: bool = False
+    owner: Document | None = None
     may_be_partial: bool = False
 
     @cached_property

@@ -89,7 +89,7 @@ def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
         if any(d.kind in ("ConfigMap", "Secret") or "fluxcd" in d.kind for d in draft.documents):
             waiting = 0
         used |= draft.used
-        add(draft.finish(), depth)
+        add(evolve(draft.finish(), owner=owner), depth)
     return releases, used
 
 
