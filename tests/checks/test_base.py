@@ -183,14 +183,10 @@ def test_the_summary_keeps_names_as_text(run):
     }
     commit([idle()])
     put([idle(), obj("RoleBinding", "b", "rbac.authorization.k8s.io/v1", **fields)])
-    assert run("--summary=summary.md")[0] == 1
+    assert run("--summary=summary.md", "--fail-on=note")[0] == 1
     text = Path("summary.md").read_text()
-    assert text.startswith("### wavetank: failed, 1 new error\n")
-    (line,) = [
-        each
-        for each in MarkdownIt().parse(text)
-        if "needs" not in each.content and "all.yaml" in each.content
-    ]
+    assert text.startswith("### wavetank: failed, 1 new ")
+    (line,) = [each for each in MarkdownIt().parse(text) if "all.yaml" in each.content]
     assert "@someone" in line.content
     assert {each.type for each in line.children} == {"text", "code_inline"}
     plain = "".join(each.content for each in line.children if each.type == "text")
@@ -258,3 +254,25 @@ def test_an_application_says_how_it_is_applied(options, code, judge):
     application = obj("Application", "web", "argoproj.io/v1alpha1", spec=spec)
     old = {"k8s/app.yaml": [application], "web/all.yaml": [idle()]}
     assert judge(old, {"web/all.yaml": [idle(**TWICE)]})[0] == code
+
+
+@pytest.mark.parametrize(("tag", "value"), [("2", "1"), ("1", "2")])
+def test_a_change_to_the_source_or_values_of_a_remote_chart_is_undecided(tag, value, judge):
+    def version(tag, value):
+        source = {"url": "oci://example.com/db", "ref": {"tag": tag}}
+        values = {"kind": "ConfigMap", "name": "settings", "valuesKey": "a"}
+        spec = {"chartRef": {"kind": "OCIRepository", "name": "db"}, "valuesFrom": [values]}
+        repository = obj("OCIRepository", "db", "source.toolkit.fluxcd.io/v1", spec=source)
+        return [remote("") | {"spec": spec}, repository, settings(f"size: {value}")]
+
+    assert judge(version("1", "1"), version(tag, value))[0] == 3
+
+
+@pytest.mark.slow
+def test_a_new_rollout_in_one_release_replaces_nothing_in_another(judge):
+    def of(release):
+        return {"annotations": {"meta.helm.sh/release-name": release}}
+
+    rollout = workload(kind="Rollout", meta=of("a"), strategy={"canary": {}})
+    new = [settings("2", of("b")), rollout, service(meta=of("a"))]
+    assert judge([settings("1", of("b"))], new)[:2] == (0, {})

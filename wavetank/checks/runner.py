@@ -427,6 +427,8 @@ class _Check:
         """Add the findings of the upgrade, in place of the warnings that it decides."""
         from wavetank.checks.upgrade.simulation import check_upgrade, without_settled
 
+        doing = f"upgrading {upgrade.release or 'the release'}"
+        self.options.on_progress(HuntProgress(0, 0, time.monotonic() - self.options.began, doing))
         self._collect(check_upgrade(upgrade, tuple(self.causes)), self._share(OPERATIONS_SHARE))
         self.causes = without_settled(upgrade, self.causes)
 

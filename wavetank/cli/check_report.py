@@ -20,6 +20,7 @@ from wavetank.cli.terminal import is_verbose, logged_status, print_line, print_r
 from wavetank.hunts.hunt import HuntProgress
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import facts_of
 from wavetank.inventory.nodes import describe_generated_nodes
 from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.report.hunt_summary import format_covered
@@ -210,7 +211,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
         lines = [
             f"skipped: {line}"
             for line in manifests.passed_over
-            if "Helm creates it only" not in line and f"{CONFIG_NAME}: " not in line
+            if not facts_of(line).about and f"{CONFIG_NAME}: " not in line
         ]
         if len(lines) > MAX_PRINTED_UNREAD:
             lines = [f"{len(lines):,} files are not manifests; --verbose lists them"]

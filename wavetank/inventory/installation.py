@@ -10,6 +10,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.invariants.statements import state
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
 from wavetank.manifests import Manifests
 from wavetank.model.api.batch import Job
@@ -81,7 +82,8 @@ def _describe_idle_hook(obj: Any) -> str:
     """Return a remark if the object is a Helm hook for tests, rollback or deletion, else ""."""
     hook = obj.metadata.annotations.get(HELM_HOOK)
     if hook and "install" not in hook and "upgrade" not in hook:
-        return f"{kind_and_key_of(obj)}: Helm creates it only for the hook {hook}"
+        name = kind_and_key_of(obj)
+        return state(f"{name}: Helm creates it only for the hook {hook}", about=name)
     return ""
 
 

@@ -30,7 +30,12 @@ def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     before = Policy(each.obj for each in upgrade.running.values())
     after = Policy(each.obj for each in (remaining | entries_of(upgrade.new)).values())
     old_workloads = {each.title: each for each in all_pod_sources(upgrade.old)}
+    changes = (e for e in upgrade.changes if e.old and (e.new is None or e.old.obj != e.new.obj))
+    changed = {each.entry.name: each.entry.obj.kind for each in changes}
+    changes_roles = any("Role" in kind for kind in changed.values())
     for workload in all_pod_sources(upgrade.new):
+        if not changes_roles and workload.kind_and_key not in changed:
+            continue
         old, user = old_workloads.get(workload.title), user_of(workload)
         if old is None or workload.spec.rest.get("automountServiceAccountToken") is False:
             continue

@@ -59,6 +59,7 @@ def plan_releases(
             old,
             objects=tuple(each.obj for each in running.values()),
             places=tuple(each.place for each in running.values()),
+            stand_ins=(*old.stand_ins, *(e for e in new.stand_ins if e.title in others)),
         )
         upgrade = plan_between(start, new, tool, release=release, members=own)
         yield evolve(upgrade, simulated=frozenset(near))

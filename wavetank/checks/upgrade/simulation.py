@@ -65,7 +65,10 @@ def check_upgrade(
             return Trial(Effect.UNKNOWN)
         return _try_fix(small, finding, fix)
 
-    for each in {(each.identity, each.story): each for each in found}.values():
+    distinct = {(each.identity, each.story): each for each in found}
+    for each in reported:  # by the upgrade of another release
+        distinct.pop((each.identity, each.story), None)
+    for each in distinct.values():
         yield evolve(with_best_fix(each, each.fixes, partial(attempt, each)), fixes=())
 
 
