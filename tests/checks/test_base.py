@@ -276,3 +276,9 @@ def test_a_new_rollout_in_one_release_replaces_nothing_in_another(judge):
     rollout = workload(kind="Rollout", meta=of("a"), strategy={"canary": {}})
     new = [settings("2", of("b")), rollout, service(meta=of("a"))]
     assert judge([settings("1", of("b"))], new)[:2] == (0, {})
+
+
+def test_removing_what_supplied_an_object_is_an_error(judge):
+    database = obj("Cluster", "db", "postgresql.cnpg.io/v1", spec={"instances": 2})
+    user = idle(envFrom=[{"secretRef": {"name": "db-app"}}])
+    assert judge([database, user], [user])[:2] == (1, {"missing-dependency": "error"})

@@ -38,7 +38,13 @@ class Baseline:
         for old, name in renamed.items():
             for pair in zip(*(e.partition(" ")[2].split("/") for e in (old, name)), strict=False):
                 self._words.setdefault(*pair)
-        self._missing = {n for e in base.causes for n in (e.missing, self._rename(e.missing)) if n}
+        self._supplied = {
+            each.missing
+            for each in base.causes
+            if each.supplier not in ("", THE_CLUSTER) and not _may_be_unread(each.missing, base)
+        }
+        outside = (each for each in base.causes if each.missing not in self._supplied)
+        self._missing = {n for e in outside for n in (e.missing, self._rename(e.missing)) if n}
         self._known: dict[Identity, set[ManifestFinding]] = {}
         for finding in base.causes:
             for kind, *names in (
@@ -64,11 +70,11 @@ class Baseline:
         """Return the finding's objects for which the base has no such finding, or a milder one."""
 
         def covers(old: ManifestFinding) -> bool:
-            """How sure it is that an object is missing varies with what else the input holds."""
+            """An object that was missing already is no worse, unless its supplier is gone."""
             is_worse = finding.weight.rank < old.weight.rank and not old.undecided
             return (
                 not is_worse
-                or bool(old.missing)
+                or (bool(old.missing) and old.missing not in self._supplied)
                 or (old.type.is_blocking and old.story[0] == finding.story[0])
             )
 
@@ -138,6 +144,11 @@ def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool
         unread=tuple(each for each in new.unread if each.title in changed),
     )
     return find_supplier(touched, name) not in ("", THE_CLUSTER)
+
+
+def _may_be_unread(title: str, base: CheckResult) -> bool:
+    namespace = title.partition(" ")[2].rpartition("/")[0]
+    return base.manifests.unread_source("", namespace) is not None
 
 
 def _stable(identity: Iterable[str]) -> Identity:
