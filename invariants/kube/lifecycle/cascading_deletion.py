@@ -93,5 +93,8 @@ def gc_updates_only_owner_refs_and_own_finalizers(
         known = {each.uid for each in old.owner_references}
         for each in (each for each in new.owner_references if each.uid not in known):
             yield f"{seen.sentence()}: an ownerReference to {each.kind} {each.name} was added"
-        if (old.labels, old.annotations) != (new.labels, new.annotations):
+        labels = [old.labels]
+        if seen.kind == "Job" and not old.labels:  # the API server defaults them on any write
+            labels.append(seen.before.spec.template.labels)
+        if new.labels not in labels or old.annotations != new.annotations:
             yield f"{seen.sentence()}: its labels or annotations were changed"

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
     is_custom,
     is_out_of_scope,
     is_watched,
+    lacks_definition,
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.public_facts import watched_streams
@@ -150,9 +151,7 @@ def _can_be_looked_up(
     if EVERYTHING not in watched:
         return is_watched(owner, watched)
     if is_custom(owner):
-        group = owner.api_version.rpartition("/")[0]
-        defined = (each.spec for each in plane.objects("CustomResourceDefinition"))
-        served = any((each.group, each.names.kind) == (group, owner.kind) for each in defined)
+        served = not lacks_definition(owner, plane.objects("CustomResourceDefinition"))
         return served and bool(obj.metadata.namespace)
     return True
 

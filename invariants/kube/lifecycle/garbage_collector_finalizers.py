@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
     ORPHAN_FINALIZER,
     is_out_of_scope,
+    lacks_definition,
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.public_facts import delivered_objects, watched_streams, watches
@@ -245,7 +246,10 @@ def _blockers(
                 is_held = not set(obj.metadata.finalizers) <= set(COLLECTOR_FINALIZERS)
                 is_stopping = isinstance(obj, Pod) and is_deleting(obj)
                 is_missed = f"{obj.kind} {key_of(obj)}" in missed
-                is_invalid = any(is_out_of_scope(obj, e) for e in obj.metadata.owner_references)
+                is_invalid = any(
+                    is_out_of_scope(obj, e) or lacks_definition(e, objects)
+                    for e in obj.metadata.owner_references
+                )
                 if is_held or is_stopping or is_missed or is_invalid:
                     yield obj.metadata.uid
                 if obj.metadata.uid in (*above, uid):

@@ -5,7 +5,7 @@ Source: Kubernetes documentation (Garbage Collection; Owners and Dependents).
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Iterable
 from typing import Any
 
 from wavetank.model.api.meta import OwnerReference, is_deleting
@@ -38,6 +38,13 @@ def is_out_of_scope(obj: Any, owner: OwnerReference) -> bool:
     if obj.metadata.namespace or is_custom(owner):
         return False
     return owner.kind in KINDS and KINDS[owner.kind].namespaced
+
+
+def lacks_definition(owner: OwnerReference, objects: Iterable[Any]) -> bool:
+    """Return whether the owner has a custom kind that no CRD among the objects defines."""
+    wanted = owner.api_version.rpartition("/")[0], owner.kind
+    defined = (each.spec for each in objects if each.kind == "CustomResourceDefinition")
+    return is_custom(owner) and all((each.group, each.names.kind) != wanted for each in defined)
 
 
 def is_watched(owner: OwnerReference, kinds: Container[str]) -> bool:
