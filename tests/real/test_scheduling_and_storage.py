@@ -116,14 +116,3 @@ def test_the_real_scheduler_ignores_claims_in_a_cluster_without_a_binder():
     )
     assert plane.objects("PersistentVolumeClaim")
     assert all(pod.spec.node_name for pod in plane.objects("Pod"))
-
-
-@pytest.mark.slow
-def test_a_claim_controller_that_never_stops_writing_is_a_finding_and_not_undecided():
-    if (release := find_release(control_plane())).version != "1.34.3":
-        pytest.skip("the loop is a defect of 1.34.3")
-    recipe = {"subject": "device_allocation", "p2.claims": "gpu+gpu"}
-    scenario = Scenario(recipe, ("settle", "delete_matching p2-c0-1"))
-    trial = Trial(scenario, ("scheduler", "resourceclaim-controller"))
-    run = play(trial, real_checker(model_named("kube")), release)
-    assert run.findings[0].invariant.name == "controllers_do_not_hot_loop"

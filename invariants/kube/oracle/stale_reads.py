@@ -46,16 +46,19 @@ def versions_replaced_during_syncs(
     """The versions that events have replaced since a controller last got one while idle.
 
     A real program can begin a sync in the middle of a burst of events or of a relist. It counts as
-    idle only at the first event after a response, which leaves a mark without a kind.
+    idle only at the first event after a response, or of a second. Both leave a mark without a kind.
     """
     is_real = seen.process.partition("#")[0] in before.config.real_components
-    mark = (seen.process, "", "", None)
+    mark, second = (seen.process, "", "", None), (seen.process, "", str(before.clock), None)
     if isinstance(seen, Answered):
         return (*replaced, mark) if is_real and mark not in replaced else replaced
-    if not awaited_requests(before, seen.process) and (not is_real or mark in replaced):
+    has_rested = not is_real or mark in replaced or second not in replaced
+    if has_rested and not awaited_requests(before, seen.process):
         replaced = replaced and tuple(each for each in replaced if each[0] != seen.process)
         if not is_real:
             return replaced
+    if is_real and second not in replaced:
+        replaced = (*replaced, second)
     return (*replaced, *((seen.process, e.kind, e.key, e.old) for e in seen.events))
 
 

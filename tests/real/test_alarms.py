@@ -1,0 +1,60 @@
+"""Where real components differ from the model, their defects raise an alarm and nothing else."""
+
+import pytest
+
+from tests.support.real_programs import control_plane
+from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.worlds import model_named
+
+pytest.importorskip("h11", reason="pip install h11")
+
+from wavetank.real.invariants import real_checker
+from wavetank.real.releases import find_release
+from wavetank.real.trials import Trial, play
+
+CORRECT = {
+    "a patch stores the default labels of a Job": (
+        {"subject": "cron_job_history", "tick.completes": True},
+        "settle; wait 1; delete_with CronJob Orphan",
+        ("cronjob-controller", "batch-garbage-collector"),
+    ),
+    "a dependent with an owner of an unknown kind blocks a foreground deletion": (
+        {"subject": "owner_graph", "b.owners": "Au"},
+        "settle; delete_matching 1 default/a",
+        ("config-garbage-collector",),
+    ),
+}
+
+DEFECTIVE = {
+    "controllers_do_not_hot_loop": (
+        {"subject": "device_allocation", "p2.claims": "gpu+gpu"},
+        "settle; delete_matching p2-c0-1",
+        ("scheduler", "resourceclaim-controller"),
+    ),
+    "job_reports_its_active_pods": (
+        {"subject": "job", "work.parallelism": 2, "work.completions": None},
+        "hold scheduler; settle; wait 1; delete_pod; settle",
+        ("job-controller",),
+    ),
+}
+
+
+def played(recipe, script, components):
+    trial = Trial(Scenario(recipe, tuple(script.split("; "))), components)
+    return play(trial, real_checker(model_named("kube")), find_release(control_plane()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("invariant", DEFECTIVE)
+def test_a_defect_is_reported(invariant):
+    if find_release(control_plane()).version != "1.34.3":
+        pytest.skip("these are defects of 1.34.3")
+    assert invariant in [each.invariant.name for each in played(*DEFECTIVE[invariant]).findings]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("recipe", "script", "components"), CORRECT.values(), ids=CORRECT)
+def test_no_alarm(recipe, script, components):
+    run = played(recipe, script, components)
+    assert not run.findings
+    assert set(run.requests_by_component()) == set(components)
