@@ -82,3 +82,26 @@ def test_real_binaries_show_an_anomaly_but_no_fixed_bug(capsys, name, verdict, c
     real = ["--real", str(control_plane()), "--repeats", "1", "--format", "json"]
     assert main(["confirm", str(path_of(name)), *real]) == code
     assert json.loads(capsys.readouterr().out)["verdict"] == verdict
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "shows", "reason"),
+    [
+        ("C11", lambda schedule, nth: schedule.has_gate, "gate MaxUnavailableStatefulSet=true"),
+        ("G6", lambda schedule, nth: nth == 5, "is violated"),
+    ],
+)
+def test_a_gate_or_a_further_pass_gets_its_own_control_run(monkeypatch, name, shows, reason):
+    original, runs, controls = module._Judge._run, [], []
+
+    def run(judge, schedule, control=None, *, is_real=True):
+        if not is_real:
+            return original(judge, schedule, control, is_real=False)
+        (controls if control else runs).append(schedule)
+        return module._Result(("seen",) * (not control and shows(schedule, len(runs))), [], 1)
+
+    monkeypatch.setattr(module._Judge, "_run", run)
+    result = confirm(read_trace(path_of(f"kube-{name}")), ABSENT, repeats=1)
+    assert result.verdict is Verdict.CONFIRMED and reason in result.reason
+    assert len(controls) > 1 and controls[-1] == runs[-1].for_control

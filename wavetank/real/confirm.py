@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from enum import Enum
+from itertools import islice
 from typing import Any
 
 from attrs import evolve, frozen
 
 from wavetank.defects.bank import put_back
+from wavetank.invariants.applicability import subjects_of
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
@@ -28,7 +30,14 @@ from wavetank.real.cluster import completed_config
 from wavetank.real.component import CannotJudge
 from wavetank.real.machine_turns import enact_on_machine
 from wavetank.real.recovery import recover
-from wavetank.real.reenactment import Control, Reenactment, Schedule, schedules_for, seconds_of
+from wavetank.real.reenactment import (
+    Control,
+    Reenactment,
+    Schedule,
+    schedules_for,
+    seconds_of,
+    with_max_unavailable,
+)
 from wavetank.real.releases import Release
 from wavetank.real.trials import Trial, play
 from wavetank.real.turns import TurnRun
@@ -37,6 +46,9 @@ from wavetank.traces.controllers import only_needed_controllers
 from wavetank.traces.trace import Trace
 
 DEFAULT_REPEATS = 3
+
+TIE_BREAK_PASSES = 4
+"""How often a repeat tries the schedules with a real scheduler, which breaks ties at random."""
 
 OUTCOME_SECONDS = 60
 """The fair time after a trace's last step, at the end of which outcomes are compared."""
@@ -117,29 +129,39 @@ class _Judge:
         self._checker = Checker.of(claim.model, (claim.invariant,) if claim.invariant else ())
         self._trial = _trial_of(claim)
         self._schedules = schedules_for(claim.steps, claim.components, bool(claim.warm_up))
+        config = claim.trace.config
+        if "statefulset-controller" in claim.components and with_max_unavailable(config) != config:
+            self._schedules += [evolve(each, has_gate=True) for each in self._schedules]
         self._expected: Entries = []
+        self._requests = 0
         if self._trial:
             self._schedules = [Schedule(self._trial.in_bursts)]
 
     def judge(self, repeats: int) -> Confirmation:
-        control, shown, requests = self._find_control(), [], 0
+        control, shown, claim = self._find_control(), list[_Result](), self._claim
+        has_ties = "scheduler" in claim.components and len(claim.trace.config.nodes) > 1
         for _ in range(repeats):
-            self._require_clean(control, checked := self._schedules[0])
-            for schedule in self._schedules:
-                result = self._run(schedule)
-                requests += result.requests
-                if result.requests and self._shows(result):
-                    if schedule.in_bursts != checked.in_bursts:
-                        self._require_clean(control, schedule)
-                    shown.append(result)
-                    self._schedules.sort(key=lambda each: each != schedule)
-                    break
-        if not requests:
+            passes = range(TIE_BREAK_PASSES if has_ties else 1)
+            shown += islice(filter(None, (self._try_schedules(control) for _ in passes)), 1)
+        if not self._requests:
             raise CannotJudge("the real components sent no request that bears on it")
         verdict, reason = self._conclude(control, bool(shown))
         evidence = shown[0].evidence if shown else ()
         version, real = self._release.version, self._claim.components
         return Confirmation(verdict, reason, version, real, len(shown), repeats, evidence)
+
+    def _try_schedules(self, control: Control | None) -> _Result | None:
+        """Make a control run, and return the run of the first schedule that shows the claim."""
+        self._require_clean(control, checked := self._schedules[0])
+        for schedule in self._schedules:
+            result = self._run(schedule)
+            self._requests += result.requests
+            if result.requests and self._shows(result):
+                if schedule.for_control != checked.for_control:
+                    self._require_clean(control, schedule)
+                self._schedules.sort(key=lambda each: each != schedule)
+                return result
+        return None
 
     def _conclude(self, control: Control | None, is_shown: bool) -> tuple[Verdict, str]:
         claim, invariant = self._claim, self._claim.invariant
@@ -191,7 +213,7 @@ class _Judge:
         return control
 
     def _require_clean(self, control: Control | None, schedule: Schedule) -> None:
-        if control and self._shows(result := self._run(Schedule(schedule.in_bursts), control)):
+        if control and self._shows(result := self._run(schedule.for_control, control)):
             raise CannotJudge(
                 f"a control run without {control.value} shows the same, so the simulated cluster "
                 f"or the claim is at fault{''.join(f': {each}' for each in result.evidence[:1])}"
@@ -203,7 +225,10 @@ class _Judge:
         claim = self._claim
         if self._trial and control is None:
             return self._play_trial(self._trial)
-        config = completed_config(claim.trace.config, claim.components if is_real else ())
+        config = (
+            with_max_unavailable(claim.trace.config) if schedule.has_gate else claim.trace.config
+        )
+        config = completed_config(config, claim.components if is_real else ())
         run = TurnRun(claim.model, config, self._release, in_bursts=schedule.in_bursts)
         if schedule.starts_late:
             run.not_started.update(filter(run.world.is_real, run.world.names))
@@ -221,6 +246,8 @@ class _Judge:
             raise CannotJudge(
                 f"it needs timers, and there is no controlled clock: {run.why_real_time}"
             )
+        if claim.invariant and set(subjects_of(claim.invariant)[:1]) & set(claim.components):
+            began = 0  # its fault may be to leave what it wrote in the warm-up
         requests = 0 if is_early else _requests_in(run.actions[began:])
         return _Result(evidence, [] if claim.invariant else cluster_outcome(run.world), requests)
 

@@ -15,16 +15,18 @@ from attrs import asdict, evolve, frozen
 
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.stateful_set import PartitionedUpdate
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.leadership import elects
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Reconcile
+from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Model
@@ -59,15 +61,40 @@ class Schedule:
     - ``in_bursts``: a program gets its pending events at once, and not one by one.
     - ``starts_late``: it starts at its first turn, and lists what the earlier steps did.
     - ``splits_jumps``: long jumps are ten-second steps, in which healthy nodes renew their leases.
+    - ``has_gate``: ``MaxUnavailableStatefulSet`` is on, as in the model, which changes how Parallel
+      StatefulSets are updated.
     """
 
     in_bursts: bool = False
     starts_late: bool = False
     splits_jumps: bool = False
+    has_gate: bool = False
 
     def __str__(self) -> str:
         events = "events in bursts" if self.in_bursts else "events one by one"
-        return events + ", late start" * self.starts_late + ", ten-second steps" * self.splits_jumps
+        timing = ", late start" * self.starts_late + ", ten-second steps" * self.splits_jumps
+        return events + timing + ", feature gate MaxUnavailableStatefulSet=true" * self.has_gate
+
+    @property
+    def for_control(self) -> Schedule:
+        """The choices that also apply to a control run."""
+        return Schedule(self.in_bursts, has_gate=self.has_gate)
+
+
+def with_max_unavailable(config: KubeConfig) -> KubeConfig:
+    """Spell out the maxUnavailable of Parallel StatefulSets, so that its gate is enabled."""
+
+    def explicit(obj: Any) -> Any:
+        if obj.kind != "StatefulSet" or obj.spec.pod_management_policy != "Parallel":
+            return obj
+        strategy = obj.spec.update_strategy
+        update = strategy.rolling_update or PartitionedUpdate()
+        if strategy.type != "RollingUpdate" or update.max_unavailable is not None:
+            return obj
+        strategy = evolve(strategy, rolling_update=evolve(update, max_unavailable=1))
+        return evolve(obj, spec=evolve(obj.spec, update_strategy=strategy))
+
+    return evolve(config, objects=tuple(map(explicit, config.objects)))
 
 
 def schedules_for(
@@ -96,6 +123,14 @@ def is_work(model: Model[Any], action: Action) -> bool:
     """Return whether the fair schedule takes such steps by itself."""
     is_built_in = type(action).__module__.startswith("wavetank.model.cluster.")
     return is_built_in and not is_disturbance(model, action)
+
+
+def _delivers_last_event(step: ReplayStep) -> bool:
+    """Return whether the step leaves an API server or an informer with no pending event."""
+    action, plane = step.action, step.transition.world
+    if isinstance(action, Receive):
+        return plane.next_change(*process_and_stream(action.informer)) is None
+    return isinstance(action, ServerReceives) and not plane.is_behind(action.server)
 
 
 class _Names:
@@ -182,6 +217,9 @@ class Reenactment:
             if not run.world.processes[action.process].running:
                 run.run_short_timers(action.process.__eq__)
             run.attempt(evolve(action, key=""))
+        elif _delivers_last_event(step):
+            while run.attempt(action):  # real programs make other numbers of writes
+                pass
         elif not run.attempt(action) and isinstance(action, OfPod) and is_work(run.layer, action):
             # A real controller may have deleted another of several equal pods.
             siblings = next((e for e in self._ours.groups.values() if action.pod in e), ())
