@@ -19,9 +19,13 @@ default class and the annotation ``bind-completed``, which a real scheduler need
 BUDGET_CONDITIONS = "budget-conditions"
 """A flag of the model only. With 1, PodDisruptionBudgets get the condition DisruptionAllowed."""
 
+CRON_JOB_LOOKUP = "cronjob-finds-existing-job"
+"""A flag of the model only. With 1, the CronJob controller has the fix of 1.37 for anomaly T22."""
+
 FLAGS: FrozenMap[str, int] = FrozenMap(
     {
         BUDGET_CONDITIONS: 0,
+        CRON_JOB_LOOKUP: 0,
         FULL_STATUS: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,

@@ -176,11 +176,9 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         if old is not None and old.metadata.uid == obj.metadata.uid:
             return ()
         return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
-    budgets = view.cache(PodDisruptionBudget)
-    keys = budgets.selecting(namespace, obj.metadata.labels)
-    if old is not None and old.metadata.labels is not obj.metadata.labels:
-        keys += budgets.selecting(namespace, old.metadata.labels)
-    return tuple(sorted(set(keys)))
+    # ``getPdbForPod`` ignores the old labels (anomaly F20), and picks one budget of several (F21).
+    keys = view.cache(PodDisruptionBudget).selecting(namespace, obj.metadata.labels)
+    return (min(keys),) if keys else ()
 
 
 DISRUPTION = Controller(

@@ -28,11 +28,11 @@ from wavetank.model.api.service import (
 )
 from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.apiserver.requests import Create, Request, Response
-from wavetank.model.client.asks import Reconciled, Reconciling, again_after, has_failed
+from wavetank.model.client.asks import Recall, Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.controllers.hints import with_hints
-from wavetank.model.controllers.slicing import Ports, sliced
+from wavetank.model.controllers.slicing import Ports, is_placeholder, sliced
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
@@ -44,6 +44,9 @@ MANAGER = "endpointslice-controller.k8s.io"
 NO_NODES: Mapping[str, Node] = FrozenMap()
 
 HEADLESS_LABEL = "service.kubernetes.io/headless"
+
+LostSlices = frozenset[tuple[str, str]] | None
+"""The controller's memory: pairs of a Service's key and the UID of a slice that it has lost."""
 
 
 def selected(service: Service, pod: Pod) -> bool:
@@ -133,6 +136,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     service = view.get(Service, key)
     if service is None or not service.spec.selector or service.spec.type == "ExternalName":
         return None
+    if any(each == key for each, _ in (yield Recall()) or ()):
+        return Reconciled(note="a tracked EndpointSlice is missing, so the cache counts as stale")
     namespace = service.metadata.namespace
     existing = [each for each in view.list(EndpointSlice, namespace) if key_of_service(each) == key]
     existing = [each for each in existing if not is_deleting(each)]
@@ -140,9 +145,11 @@ def reconcile(view: View, key: str) -> Reconciling:
     nodes = view.list(Node) if Node.kind in view.kinds else ()
     by_name = {each.metadata.name: each for each in nodes}
     wanted = endpoints_of(service, view.list(Pod, namespace), by_name)
+    if not wanted and is_placeholder(existing, empty_slice(service)):
+        owned = existing
     plan = sliced(owned, wanted, empty_slice(service), view.flag("max-endpoints-per-slice"))
     creates = () if is_deleting(service) else plan.creates
-    foreign = [each for each in existing if not is_owned(each, service)]
+    foreign = [each for each in existing if each not in owned]
     writes: list[Request] = [Create(each) for each in creates]
     writes.extend(view.update(each) for each in plan.updates)
     writes.extend(view.delete(each) for each in (*plan.deletes, *foreign))
@@ -186,6 +193,24 @@ def empty_slice(service: Service) -> EndpointSlice:
     )
 
 
+def _observe(lost: LostSlices, event: WatchEvent) -> LostSlices:
+    """Remember each slice that its labels take from its Service, until they give it back.
+
+    The tracker still expects that slice, so ``StaleSlices`` fails every sync (anomaly J20). It
+    tracks the slices that it has written; here, that is assumed of any with a generated name.
+    """
+    obj, old, pairs = event.obj, event.old, lost or frozenset()
+    if event.kind == Service.kind and event.type == "DELETED":
+        return frozenset(each for each in pairs if each[0] != event.key) or None
+    if event.kind != EndpointSlice.kind or old is None or not old.metadata.generate_name:
+        return lost
+    was, now = key_of_service(old), key_of_service(obj)
+    if was == now:
+        return lost
+    pairs -= {(now, obj.metadata.uid)}
+    return (pairs | {(was, old.metadata.uid)} if was else pairs) or None
+
+
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Service.kind:
         return (event.key,)
@@ -207,6 +232,7 @@ ENDPOINTS = Controller(
     watches=("Service", "EndpointSlice", "Pod"),
     reconcile=reconcile,
     keys=_keys,
+    observe=_observe,
     tracks_its_writes=True,
     may_watch=(Node.kind,),
 )

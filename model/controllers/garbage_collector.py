@@ -4,7 +4,8 @@ Models ``pkg/controller/garbagecollector/garbagecollector.go``. Owners are ident
 name. An owner missing from the cache counts as deleted only once the API server confirms it. An
 object is deleted when each of its owners is either gone or waiting for its dependents
 (``foregroundDeletion``). An owner of an unwatched kind cannot be looked up and counts as present.
-Every write is conditional on the resourceVersion on which the decision was based.
+Every write is conditional on the resourceVersion on which the decision was based, except a deletion
+that is retried after a conflict (anomaly I20).
 
 All configurations run the same program; collectors differ only in the kinds they watch.
 """
@@ -215,7 +216,7 @@ def _delete(entry: Cached, policy: str) -> Reconciling:
         if not live.ok:
             return again_after(live)
         if live.obj.metadata.owner_references == obj.metadata.owner_references:
-            response = yield Delete(kind, key, uid, live.resource_version, propagation=policy)
+            response = yield Delete(kind, key, uid, propagation=policy)
     if has_failed(response):
         return again_after(response)
     return Reconciled(note="deleted because no live owner remains")
@@ -291,7 +292,8 @@ def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
 
     These are the object itself, its dependents if it is deleted or waits for them, and any owners
     that wait for it. If a relist replaces the object with another of its name, upstream keeps the
-    old one in its graph (``processGraphChanges``), so its dependents are not enqueued (anomaly I7).
+    old one in its graph (``processGraphChanges``), so its dependents are not enqueued (anomaly I7),
+    nor, if it was terminating, are its owners (I21).
     """
     obj, old = event.obj, event.old
     is_deleted = event.type == "DELETED"
@@ -300,8 +302,9 @@ def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
     if is_deleted or waits_for_dependents(obj):
         for each in dependents_of(view, obj.metadata.uid):
             yield Dependent(each.obj.kind, key_of(each.obj))
-    for version in (obj, old):
-        for owner in () if version is None else version.metadata.owner_references:
+    is_hidden = old is None or (old.metadata.uid != obj.metadata.uid and is_deleting(old))
+    for version in (obj,) if is_hidden else (obj, old):
+        for owner in version.metadata.owner_references:
             if _as_shown(view, version, owner) == WAITS:
                 yield Dependent(*next(places_of(view, version, owner)))
             elif owner.block_owner_deletion and (is_deleted or version is old):

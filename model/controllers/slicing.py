@@ -52,7 +52,7 @@ def sliced(
         updates.extend(plan.updates)
         deletes.extend(plan.deletes)
     if len(deletes) == len(there) and not creates:
-        if len(deletes) == 1 and _is_like(deletes[0], empty):
+        if is_placeholder(deletes, empty):
             return Plan()
         creates = [empty]
     while creates and deletes:  # merge a create and a delete into one update
@@ -61,8 +61,10 @@ def sliced(
     return Plan(tuple(creates), tuple(updates), tuple(deletes))
 
 
-def _is_like(each: EndpointSlice, empty: EndpointSlice) -> bool:
-    return not each.endpoints and not each.ports and each.metadata.labels == empty.metadata.labels
+def is_placeholder(slices: Sequence[EndpointSlice], empty: EndpointSlice) -> bool:
+    """Return whether the slices are one like ``empty``, whoever owns it (anomaly J21)."""
+    found = [(each.endpoints, each.ports, each.metadata.labels) for each in slices]
+    return found == [((), (), empty.metadata.labels)]
 
 
 def _identity(endpoint: Endpoint) -> Hashable:

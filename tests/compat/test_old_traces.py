@@ -53,7 +53,16 @@ def test_a_trace_of_a_corrected_model_error_names_the_impossible_step(path):
     assert (outcome.outcome, outcome.step) == ("not_enabled", 4)
 
 
-@pytest.mark.parametrize("path", [each for each in REPLAYED if each not in CORRECTED], ids=label)
+DRIFTED = only(SECOND, "kube-F5-*")
+"""Its warm-up synced both of two overlapping budgets, which Kubernetes does not (anomaly F21)."""
+
+
+def test_a_trace_whose_states_were_corrected_keeps_its_violation():
+    outcome = replay(read_trace(DRIFTED))
+    assert (outcome.outcome, outcome.drifted) == ("same", 0)
+
+
+@pytest.mark.parametrize("path", [e for e in REPLAYED if e not in (*CORRECTED, DRIFTED)], ids=label)
 def test_a_trace_reproduces_its_violation_without_drift(path):
     outcome = replay(read_trace(path))
     assert (outcome.outcome, outcome.drifted) == ("same", None), outcome.why

@@ -13,6 +13,7 @@ from wavetank.model.api.autoscaling import (
     ScaleTarget,
 )
 from wavetank.model.api.meta import ObjectMeta, OwnerReference
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
@@ -64,6 +65,12 @@ def web_replica_set(replicas: int, name: str = "web") -> ReplicaSet:
     """Return a standalone ReplicaSet with the pod template of the ``web`` Deployment."""
     web = web_deployment().spec
     return ReplicaSet(ObjectMeta(name), ReplicaSetSpec(replicas, web.selector, web.template))
+
+
+def web_pod(name: str) -> Pod:
+    """Return a standalone pod on node ``n1`` with the pod template of the ``web`` Deployment."""
+    template = web_deployment().spec.template
+    return Pod(ObjectMeta(name, labels=template.labels), evolve(template.spec, node_name="n1"))
 
 
 def web_pdb(**bound: Any) -> PodDisruptionBudget:

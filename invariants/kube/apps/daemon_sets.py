@@ -14,8 +14,10 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.daemon_sets import (
     daemon_pod_range,
     may_have_missed_node_update,
+    ready_surge_pods,
     target_node,
 )
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
@@ -27,6 +29,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 )
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import (
+    is_active,
     is_terminal,
 )
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
@@ -147,3 +150,26 @@ def daemonset_converges_to_one_pod_per_node(
                         f"pod {key_of(pod)} has not been updated to the current template of "
                         f"DaemonSet {key_of(owner)}"
                     )
+
+
+@eventually(
+    "kube",
+    source="API reference: RollingUpdateDaemonSet, maxSurge",
+    within=rounds_to_converge,
+    needs=runs_controllers(DAEMON_SET_CONTROLLER),
+    anomaly="D20",
+    ghosts=(missed_wakeups,),
+    unless=missed_wakeups,
+)
+def daemonset_deletes_old_pod_once_surge_pod_is_available(
+    plane: ControlPlane, asleep: MissedKeys
+) -> Iterator[str]:
+    """A node's old pod is eventually deleted if the surge pod beside it stays ready."""
+    stalled = keys_stalled_by("D20", asleep)
+    for owner in (each for each in plane.objects(DaemonSet.kind) if key_of(each) in stalled):
+        pods = (e for e in plane.objects(Pod.kind) if is_controlled_by(e, owner) and is_active(e))
+        for pod in () if is_deleting(owner) else ready_surge_pods(pods):
+            yield (
+                f"DaemonSet {key_of(owner)} keeps the old pod on node {target_node(pod)}, although "
+                f"its replacement {key_of(pod)} is ready"
+            )

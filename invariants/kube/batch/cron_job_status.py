@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.batch.cron_jobs import job_was_read_without_namespace
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.jobs import terminal_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
@@ -71,6 +72,8 @@ def jobs_handled_since_last_error(
     of=(Job.kind,),
     only=Only(verbs=("created",), writers=(CRON_JOB_CONTROLLER,)),
     ghosts=(versions_replaced_during_syncs, jobs_handled_since_last_error),
+    anomaly="T22",
+    unless=job_was_read_without_namespace,
 )
 def cronjob_forbid_policy_prevents_concurrent_jobs(
     before: ControlPlane,
@@ -96,9 +99,10 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
                 continue
             is_listed = [key in _active_keys(each) for each in owners]
             if all(is_listed) or (key in known and not any(is_listed)):
-                yield (
+                yield about(
+                    None if any(is_listed) else job.metadata.name,
                     f"{write.seen.sentence()}, although Job {key} has not finished and CronJob "
-                    f"{key_of(cron)} has concurrencyPolicy=Forbid"
+                    f"{key_of(cron)} has concurrencyPolicy=Forbid",
                 )
 
 

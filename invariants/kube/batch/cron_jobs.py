@@ -24,10 +24,13 @@ from wavetank.invariants.kube.oracle.public_facts import (
     clock_of,
     has_process,
 )
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Excused, Fired, about, trigger
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.times import format_time, parse_time
+from wavetank.model.apiserver.requests import Get
+from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -77,8 +80,21 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
             )
 
 
-@eventually("kube", source=f"{DOCS}", within=rounds_to_converge)
-def cronjob_runs_on_time_and_prunes_old_jobs(plane: ControlPlane) -> Iterator[str]:
+@trigger("kube", sees=(Answered,), by=(CRON_JOB_CONTROLLER,), only=Only(requests=(Get,)))
+def job_was_read_without_namespace(
+    before: ControlPlane, seen: Answered, after: ControlPlane
+) -> Fired:
+    """The CronJob controller asks for an existing Job by its name alone, and so cannot find it."""
+    name = getattr(seen.request, "key", "").removeprefix("/apis/batch/v1/jobs/")
+    return "/" not in name and (name,)
+
+
+@eventually(
+    "kube", source=f"{DOCS}", within=rounds_to_converge, ghosts=(job_was_read_without_namespace,)
+)
+def cronjob_runs_on_time_and_prunes_old_jobs(
+    plane: ControlPlane, unrecorded: Excused = False
+) -> Iterator[str]:
     """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted.
 
     A time whose ``startingDeadlineSeconds`` have passed is skipped.
@@ -112,6 +128,8 @@ def cronjob_runs_on_time_and_prunes_old_jobs(plane: ControlPlane) -> Iterator[st
             continue
         existing = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")
         is_taken = existing is not None and not is_controlled_by(existing, cron)
+        if existing and isinstance(unrecorded, frozenset) and existing.metadata.name in unrecorded:
+            continue  # it has started, but the status does not say so (anomaly T22)
         if not is_taken and not _may_be_overlooked(cron, since, due):
             yield (
                 f"CronJob {key_of(cron)} has not started a Job for the scheduled time "

@@ -5,11 +5,12 @@ Sources: Kubernetes documentation (Jobs; Automatic Cleanup for Finished Jobs).
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from wavetank.invariants.invariant import eventually, sometimes
 from wavetank.invariants.kube.batch.recreated_jobs import jobs_replaced_during_relist
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
     interim_condition,
@@ -19,6 +20,7 @@ from wavetank.invariants.kube.oracle.jobs import (
     terminal_condition,
     true_condition,
 )
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     JOB_CONTROLLER,
     JOB_TRACKING_FINALIZER,
@@ -30,7 +32,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
-from wavetank.invariants.kube.oracle.state import stored
+from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.kube.oracle.volumes import is_claim_unavailable
 from wavetank.model.api.batch import Job
 from wavetank.model.api.kinds import store_prefix
@@ -97,10 +99,13 @@ def _rounds_to_complete(plane: ControlPlane) -> int:
     "kube",
     source=f"{JOB_DOCS}",
     within=_rounds_to_complete,
+    ghosts=(missed_wakeups,),
     anomaly="B16",
     unless=expected_pod_was_never_observed,
 )
-def job_finishes_when_containers_succeed(plane: ControlPlane) -> Iterator[str]:
+def job_finishes_when_containers_succeed(
+    plane: ControlPlane, asleep: MissedKeys = frozenset()
+) -> Iterator[str]:
     """A Job whose containers succeed eventually finishes, and its pods lose the tracking
     finalizer.
 
@@ -113,16 +118,38 @@ def job_finishes_when_containers_succeed(plane: ControlPlane) -> Iterator[str]:
     for job in (each for each in plane.objects(Job.kind) if not is_managed_externally(each)):
         owned = [pod for pod in pods if is_controlled_by(pod, job)]
         if any(true_condition(job.status, type) for type in ("Complete", "Failed")):
-            for pod in owned:
-                if JOB_TRACKING_FINALIZER in pod.metadata.finalizers:
-                    yield (
-                        f"Job {key_of(job)} has finished, but its pod {key_of(pod)} still has the "
-                        f"finalizer {JOB_TRACKING_FINALIZER}"
-                    )
+            has_late_pod = key_of(job) in keys_stalled_by("T21", asleep)
+            yield from _find_tracked(job, filter(is_deleting, owned) if has_late_pod else owned)
         elif _can_complete(plane, job) and all(
             pod.spec.node_name and not is_claim_unavailable(plane, pod) for pod in owned
         ):
             yield f"Job {key_of(job)} has not completed, although its containers exit successfully"
+
+
+@eventually(
+    "kube",
+    source=f"{JOB_DOCS}, Job tracking with finalizers",
+    within=rounds_to_converge,
+    needs=runs_controllers(JOB_CONTROLLER),
+    anomaly="T21",
+    ghosts=(missed_wakeups,),
+    unless=missed_wakeups,
+)
+def finished_job_releases_late_pod(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+    """A pod that the controller first sees after its Job has finished loses its finalizer too."""
+    for key in sorted(keys_stalled_by("T21", asleep)):
+        if (job := plane.object(Job.kind, key)) and not is_managed_externally(job):
+            pods = (pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, job))
+            yield from _find_tracked(job, pods)
+
+
+def _find_tracked(job: Job, pods: Iterable[Pod]) -> Iterator[str]:
+    for pod in pods:
+        if JOB_TRACKING_FINALIZER in pod.metadata.finalizers:
+            yield (
+                f"Job {key_of(job)} has finished, but its pod {key_of(pod)} still has the "
+                f"finalizer {JOB_TRACKING_FINALIZER}"
+            )
 
 
 def _can_complete(plane: ControlPlane, job: Job) -> bool:

@@ -31,8 +31,9 @@ from wavetank.invariants.kube.oracle.state import (
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import KubeObject, OwnerReference, is_deleting, key_of
-from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.requests import Delete, Get
 from wavetank.model.apiserver.watch_cache import EVERYTHING
+from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.world import Action
@@ -56,20 +57,79 @@ def owner_lost_foreground_finalizer(
     return has_waited and not waits_for_dependents(seen.obj) and (seen.uid,)
 
 
+Rereads = frozenset[tuple[str, tuple[OwnerReference, ...] | None]]
+"""UIDs, each with the owners that a read after a conflict showed, or None before that read."""
+
+
+@ghost(
+    "kube",
+    start=lambda plane: Rereads(),
+    sees=(Answered,),
+    by=GARBAGE_COLLECTORS,
+    only=Only(requests=(Delete, Get)),
+)
+def owners_read_after_delete_conflict(
+    reads: Rereads, before: ControlPlane, seen: Answered, after: ControlPlane
+) -> Rereads:
+    """The objects that a collector read again because its deletion conflicted."""
+    request, response = seen.request, seen.response
+    if isinstance(request, Delete):
+        return reads | {(request.uid, None)} if response.code == 409 and request.uid else reads
+    if not reads or not response.ok or (response.obj.metadata.uid, None) not in reads:
+        return reads
+    meta = response.obj.metadata
+    return reads - {(meta.uid, None)} | {(meta.uid, meta.owner_references)}
+
+
 @transition(
     "kube",
     source="garbagecollector.go: attemptToDeleteItem, solid owners",
+    ghosts=(owners_read_after_delete_conflict,),
     unless=owner_lost_foreground_finalizer,
     sees=(ApiEvent,),
     only=Only(requests=(Delete,)),
 )
 def gc_never_deletes_object_with_live_owner(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    reads: Rereads = frozenset(),
 ) -> Iterator[str]:
     """The garbage collector deletes no object that has an existing owner.
 
     An owner that is being deleted in the foreground does not count. Nor does one that was: the
     deletion has preconditions only on the dependent (``deleteObject`` in ``operations.go``).
+    """
+    yield from (why for is_new, why in _live_owners(before, observed, reads) if not is_new)
+
+
+@transition(
+    "kube",
+    source="garbagecollector/operations.go: deleteObject, after a conflict",
+    anomaly="I20",
+    ghosts=(owners_read_after_delete_conflict,),
+    unless=owners_read_after_delete_conflict,
+    sees=(ApiEvent,),
+    only=Only(requests=(Delete,)),
+)
+def gc_retried_delete_keeps_adopted_object(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    reads: Rereads,
+) -> Iterator[str]:
+    """A deletion that is retried after a conflict spares an object that has just got an owner."""
+    if reads:
+        yield from (str(why) for is_new, why in _live_owners(before, observed, reads) if is_new)
+
+
+def _live_owners(
+    before: ControlPlane, observed: tuple[ApiEvent, ...], reads: Rereads
+) -> Iterator[tuple[bool, str]]:
+    """For each live owner of a collected object, yield whether it is newer than the read before a
+    retried deletion, and evidence.
     """
     for seen in observed:
         if (
@@ -82,10 +142,17 @@ def gc_never_deletes_object_with_live_owner(
             owner = _find_owner(before, seen.before, reference)
             waits = owner is not None and FOREGROUND_FINALIZER in owner.metadata.finalizers
             if owner is not None and not (waits and is_deleting(owner)):
-                yield about(
-                    reference.uid,
-                    f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
-                    f"{owner.kind} {key_of(owner)} ({reference.uid}) still exists",
+                is_new = seen.request.resource_version is None and any(
+                    uid == seen.uid and owners is not None and reference not in owners
+                    for uid, owners in reads
+                )
+                yield (
+                    is_new,
+                    about(
+                        reference.uid,
+                        f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
+                        f"{owner.kind} {key_of(owner)} ({reference.uid}) still exists",
+                    ),
                 )
 
 

@@ -11,6 +11,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import (
@@ -210,6 +211,28 @@ def gc_eventually_removes_its_finalizers(
     object that is not yet being deleted. The collector can also miss a dependent whose reference
     is restored before its cache has shown the removal.
     """
+    stalled = keys_stalled_by("I21", asleep)
+    yield from (why for key, why in _stuck_deletions(plane, asleep) if key not in stalled)
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Garbage Collection, foreground cascading deletion",
+    within=rounds_to_converge,
+    anomaly="I21",
+    ghosts=(missed_wakeups,),
+    unless=missed_wakeups,
+)
+def gc_foreground_deletion_ignores_replaced_dependent(
+    plane: ControlPlane, asleep: MissedKeys
+) -> Iterator[str]:
+    """A foreground deletion ends even if another object has taken the name of a dependent."""
+    if stalled := keys_stalled_by("I21", asleep):
+        yield from (str(why) for key, why in _stuck_deletions(plane, asleep) if key in stalled)
+
+
+def _stuck_deletions(plane: ControlPlane, asleep: MissedKeys) -> Iterator[tuple[str, str]]:
+    """Yield the work queue key of each object that keeps a finalizer needlessly, and evidence."""
     watched = watched_streams(plane, *GARBAGE_COLLECTORS)
     if not watched:
         return
@@ -224,10 +247,13 @@ def gc_eventually_removes_its_finalizers(
             continue  # judged in the next round: the Jobs of a CronJob may be deleted forever
         blockers = set(_blockers(obj, objects, missed))
         if blockers <= {CYCLE}:
-            yield about(
-                CYCLE if blockers else obj.metadata.uid,
-                f"the deletion of {obj.kind} {key_of(obj)} is stuck: it still has finalizer "
-                f"{', '.join(finalizers)}, although no dependent has a reason to remain",
+            yield (
+                f"{obj.kind} {key_of(obj)}",
+                about(
+                    CYCLE if blockers else obj.metadata.uid,
+                    f"the deletion of {obj.kind} {key_of(obj)} is stuck: it still has finalizer "
+                    f"{', '.join(finalizers)}, although no dependent has a reason to remain",
+                ),
             )
 
 

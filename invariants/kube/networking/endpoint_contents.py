@@ -13,10 +13,12 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.endpoints import (
     SLICE_MANAGER,
     backend_pods,
+    has_only_placeholder,
     hostname_in,
     inherited_labels,
     is_managed_for,
     managed_services,
+    managing_service,
     resolved_ports,
 )
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -26,10 +28,12 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.public_facts import watches
 from wavetank.invariants.kube.oracle.state import runs_controllers
-from wavetank.model.api.meta import key_of
+from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 
 
 def ports_of(each: EndpointSlice) -> set[tuple[Any, ...]]:
@@ -79,12 +83,31 @@ def find_hint_error(service: Service, endpoint: Endpoint) -> Iterator[str]:
         yield f"the hints of endpoint {endpoint.pod} are {actual}; expected {expected}"
 
 
+@trigger("kube", sees=(ApiEvent,), of=(Service.kind, EndpointSlice.kind))
+def placeholder_lost_its_owner(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """A Service's only slice is a placeholder that was orphaned, or belongs to its predecessor."""
+    key = seen.key if seen.kind == Service.kind else managing_service(seen.obj)
+    service, slices = after.object(Service.kind, key or ""), after.objects(EndpointSlice.kind)
+    if service is None or not has_only_placeholder(service, slices):
+        return False
+    if (
+        seen.verb == "created"
+        and seen.by.startswith(ENDPOINT_SLICE_CONTROLLER)
+        and not controller_of(seen.obj)
+    ):
+        return False  # it never had one
+    foreign = (e for e in slices if is_managed_for(e, service) and not is_controlled_by(e, service))
+    return [each.metadata.uid for each in foreign]
+
+
 @eventually(
     "kube",
     source="EndpointSlice documentation",
     within=rounds_to_converge,
     needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
     ghosts=(missed_wakeups,),
+    anomaly="J21",
+    unless=placeholder_lost_its_owner,
 )
 def endpointslice_ports_and_metadata_converge(
     plane: ControlPlane, asleep: MissedKeys
@@ -102,4 +125,6 @@ def endpointslice_ports_and_metadata_converge(
             for endpoint in each.endpoints if has_nodes else ():
                 if plane.object("Node", endpoint.node_name) is not None:
                     errors += find_hint_error(service, endpoint)
-            yield from (f"EndpointSlice {key_of(each)}: {why}" for why in errors)
+            is_kept = not (pods or each.endpoints or is_controlled_by(each, service))
+            subject = each.metadata.uid if is_kept else None
+            yield from (about(subject, f"EndpointSlice {key_of(each)}: {why}") for why in errors)

@@ -14,9 +14,11 @@ from wavetank.invariants.kube.oracle.endpoints import (
     EndpointConditions,
     backend_pods,
     endpoint_conditions,
+    has_only_placeholder,
     is_managed_for,
     managed_services,
 )
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, SERVER_ERROR
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
@@ -64,8 +66,32 @@ def endpointslice_endpoints_converge_to_pods(
     They may be distributed over the slices in any way, and some may be empty. Slices of a deleted
     Service of the same name do not count.
     """
+    yield from _find_outdated(plane, managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep))
+
+
+@eventually(
+    "kube",
+    source="EndpointSlice documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
+    anomaly="J20",
+    ghosts=(missed_wakeups,),
+    unless=missed_wakeups,
+)
+def endpointslice_is_replaced_after_relabelling(
+    plane: ControlPlane, asleep: MissedKeys
+) -> Iterator[str]:
+    """A Service's endpoints still converge after a label change has taken a slice from it."""
+    if stalled := keys_stalled_by("J20", asleep):
+        services = managed_services(plane, ENDPOINT_SLICE_CONTROLLER, ())
+        yield from _find_outdated(plane, (each for each in services if key_of(each) in stalled))
+
+
+def _find_outdated(plane: ControlPlane, services: Iterable[Service]) -> Iterator[str]:
     pods, slices = plane.objects(Pod.kind), plane.objects(EndpointSlice.kind)
-    for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
+    for service in services:
+        if has_only_placeholder(service, slices) and not backend_pods(service, pods):
+            continue
         owned = [s for s in slices if is_controlled_by(s, service) and is_managed_for(s, service)]
         listing = [each for each in owned if each.endpoints] or owned[:1]
         yield from find_membership_errors(service, listing, pods)

@@ -91,6 +91,18 @@ def pods_by_node(pods: Iterable[Pod]) -> dict[str, list[Pod]]:
     return grouped
 
 
+def ready_surge_pods(pods: Iterable[Pod]) -> list[Pod]:
+    """Return those of a DaemonSet's pods that are ready, beside an older one on their node."""
+    return [pod for here in pods_by_node(pods).values() for pod in here[1:] if is_ready(pod)]
+
+
+def has_earlier_timer(pod: Pod, pods: Iterable[Pod], min_ready_seconds: int) -> bool:
+    """Return whether another pod was waiting for minReadySeconds when this one became ready."""
+    since = pod.status.ready_since or 0
+    others = (each.status.ready_since or 0 for each in pods if is_ready(each))
+    return any(each < since <= each + min_ready_seconds for each in others)
+
+
 def _seniority(pod: Pod) -> tuple[bool, int, str]:
     return not pod.spec.node_name, pod.metadata.creation_timestamp, pod.metadata.name
 

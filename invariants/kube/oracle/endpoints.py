@@ -103,3 +103,9 @@ def managed_services(
         is_closed = namespace is not None and is_deleting(namespace)
         if not is_closed and (controller, key_of(service)) not in asleep:
             yield service
+
+
+def has_only_placeholder(service: Service, slices: Iterable[EndpointSlice]) -> bool:
+    """Return whether the Service has one slice, of any owner, without endpoints or ports."""
+    managed = [each for each in slices if is_managed_for(each, service)]
+    return len(managed) == 1 and not managed[0].endpoints and not managed[0].ports

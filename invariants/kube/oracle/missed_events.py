@@ -14,9 +14,12 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.kube.oracle.endpoints import managing_service
+from wavetank.invariants.kube.oracle.ignored_events import MissedKeys as MissedKeys
+from wavetank.invariants.kube.oracle.ignored_events import initial_marks, with_ignored_events
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
     DEPLOYMENT_CONTROLLER,
+    DISRUPTION_CONTROLLER,
     ENDPOINT_SLICE_CONTROLLER,
     ENDPOINTS_CONTROLLER,
     GARBAGE_COLLECTORS,
@@ -42,13 +45,10 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.observed import Notified
+from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import ProcessName
-
-MissedKeys = frozenset[tuple[str, str]]
-"""Pairs of (controller, work queue key)."""
 
 _PRIMARY_KINDS = {
     DAEMON_SET_CONTROLLER: "DaemonSet",
@@ -66,17 +66,22 @@ _PRIMARY_KINDS = {
 
 @ghost(
     "kube",
-    start=lambda plane: MissedKeys(),
-    sees=(ApiEvent, Notified),
-    by=(*_PRIMARY_KINDS, *GARBAGE_COLLECTORS),
+    start=initial_marks,
+    sees=(ApiEvent, Notified, Answered),
+    by=(*_PRIMARY_KINDS, *GARBAGE_COLLECTORS, DISRUPTION_CONTROLLER),
 )
 def missed_wakeups(
     keys: MissedKeys,
     before: ControlPlane,
-    seen: ApiEvent | Notified,
+    seen: ApiEvent | Notified | Answered,
     after: ControlPlane,
 ) -> MissedKeys:
-    """The keys for which a controller got no event since a change that it may never be sent."""
+    """The keys for which a controller got no event since a change that it may never be sent.
+
+    It also has those whose event a controller ignores (``ignored_events.py``).
+    """
+    if isinstance(seen, Answered):
+        return keys if seen.response.ok else with_ignored_events(keys, before, seen, after)
     if isinstance(seen, ApiEvent):
         if seen.verb == "created" and has_process(after, NAMESPACE_CONTROLLER):
             keys = keys.union(_created_while_terminating(after, seen))
@@ -89,6 +94,10 @@ def missed_wakeups(
         ):
             return keys
         return _with_restored_owners(keys, after, seen).union(_lost_before_observed(after, seen))
+    return with_ignored_events(_with_events(keys, seen, after), before, seen, after)
+
+
+def _with_events(keys: MissedKeys, seen: Notified, after: ControlPlane) -> MissedKeys:
     if seen.process in GARBAGE_COLLECTORS:
         return keys.union(_dependents_of_replaced_owners(after, seen))
     for event in seen.events:

@@ -22,6 +22,7 @@ NAMESPACE_CONTROLLER = ProcessName("namespace-controller")
 NODE_LIFECYCLE_CONTROLLER = ProcessName("node-lifecycle-controller")
 BINDER_CONTROLLER = ProcessName("persistentvolume-binder-controller")
 ATTACH_CONTROLLER = ProcessName("attachdetach-controller")
+DISRUPTION_CONTROLLER = ProcessName("disruption-controller")
 JOB_CONTROLLER = ProcessName("job-controller")
 CRON_JOB_CONTROLLER = ProcessName("cronjob-controller")
 TTL_CONTROLLER = "ttl-after-finished-controller"

@@ -169,9 +169,10 @@ def last_delivered(plane: ControlPlane, name: str, stream: str, key: str) -> Any
 
 
 @public_fact
-def delivered_objects(plane: ControlPlane, name: str) -> list[Any]:
-    """Like :func:`last_delivered`, for every object of every stream that the process watches."""
-    informers = (by[ProcessName(name)] for by in plane.informers.values() if name in by)
+def delivered_objects(plane: ControlPlane, name: str, stream: str = "") -> list[Any]:
+    """Like :func:`last_delivered`, for every object of one stream, or of all that it watches."""
+    streams = (by for each, by in plane.informers.items() if stream in ("", each))
+    informers = (by[ProcessName(name)] for by in streams if name in by)
     return [each.obj for informer in informers for each in informer.objects.objects.values()]
 
 

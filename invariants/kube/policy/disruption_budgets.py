@@ -14,17 +14,17 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     desired_healthy,
     pods_covered_by,
 )
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
+from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import has_process
-from wavetank.invariants.kube.oracle.state import stored_keys
+from wavetank.invariants.kube.oracle.state import runs_controllers, stored_keys
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.requests import KeyValue
-from wavetank.model.sorts import ProcessName
-
-DISRUPTION_CONTROLLER = ProcessName("disruption-controller")
 
 
 def find_status_error(
@@ -53,13 +53,50 @@ def _have_replica_sets(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
     return all(owner is not None and owner.uid in sets for owner in owners)
 
 
-@eventually("kube", source="Kubernetes documentation: Disruptions", within=rounds_to_converge)
-def pdb_status_converges(plane: ControlPlane) -> Iterator[str]:
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Disruptions",
+    within=rounds_to_converge,
+    ghosts=(missed_wakeups,),
+)
+def pdb_status_converges(plane: ControlPlane, asleep: MissedKeys = frozenset()) -> Iterator[str]:
     """Every PodDisruptionBudget's status eventually matches its pods and its latest spec."""
-    if not has_process(plane, DISRUPTION_CONTROLLER):
-        return
+    if has_process(plane, DISRUPTION_CONTROLLER):
+        keys = map(key_of, plane.objects(PodDisruptionBudget.kind))
+        yield from _find_stale(plane, {e for e in keys if (DISRUPTION_CONTROLLER, e) not in asleep})
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Disruptions",
+    within=rounds_to_converge,
+    needs=runs_controllers(DISRUPTION_CONTROLLER),
+    anomaly="F20",
+    ghosts=(missed_wakeups,),
+    unless=missed_wakeups,
+)
+def pdb_status_drops_relabelled_pod(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+    """A PodDisruptionBudget eventually stops counting a pod whose labels no longer match."""
+    yield from _find_stale(plane, keys_stalled_by("F20", asleep))
+
+
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Disruptions",
+    within=rounds_to_converge,
+    needs=runs_controllers(DISRUPTION_CONTROLLER),
+    anomaly="F21",
+    ghosts=(missed_wakeups,),
+    unless=missed_wakeups,
+)
+def pdb_status_converges_despite_overlap(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
+    """Every PodDisruptionBudget that selects a pod eventually reflects a change to that pod."""
+    yield from _find_stale(plane, keys_stalled_by("F21", asleep))
+
+
+def _find_stale(plane: ControlPlane, keys: set[str]) -> Iterator[str]:
     for budget in plane.objects(PodDisruptionBudget.kind):
-        if is_deleting(budget):
+        if is_deleting(budget) or key_of(budget) not in keys:
             continue
         pods = pods_covered_by(budget, plane.objects(Pod.kind))
         if not isinstance(budget.spec.min_available, int) and not _have_replica_sets(plane, pods):

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle import daemon_sets, stateful_sets
+from wavetank.invariants.kube.oracle.daemon_sets import has_earlier_timer, ready_surge_pods
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.reference.apps.controller_revisions import expected_collision_count
@@ -100,7 +101,8 @@ def statefulset_and_daemonset_requeue_on_error(
 ) -> Iterator[str]:
     """A StatefulSet or DaemonSet is synced again after a failed request, other than NotFound.
 
-    It is also synced when one of its ready pods has been ready for minReadySeconds.
+    It is also synced when one of its ready pods has been ready for minReadySeconds, unless that
+    is a surge pod whose timer another pod's displaces (anomaly D20).
     """
     sync, after = syncs.get(seen.process), seen.requeue_after
     if sync is None or is_deleting(sync.owner):
@@ -109,7 +111,11 @@ def statefulset_and_daemonset_requeue_on_error(
         if failure.response.code != 404:
             yield f"{failure.sentence()}; {seen.sentence()}, but does not requeue the key"
     seconds = sync.owner.spec.min_ready_seconds
-    for pod in pods_of(sync).values() if seconds and not sync.failures else ():
+    pods = list(pods_of(sync).values()) if seconds and not sync.failures else []
+    surging = ready_surge_pods(pods) if sync.owner.kind == "DaemonSet" else []
+    for pod in pods:
+        if pod in surging and has_earlier_timer(pod, pods, seconds):
+            continue
         for each in pod.status.conditions:
             if (each.type, each.status) != ("Ready", "True") or each.last_transition_time is None:
                 continue

@@ -179,6 +179,8 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
         for request, _ in sync.calls_of(Create):
             if cron.spec.concurrency_policy == "Replace":
                 expected = []
+            if _was_interrupted(sync, cron) and sync.calls[-2][1].code == 404:
+                continue  # the existing Job was not found (anomaly T22)
             answers = (response.obj for _, response in reversed(sync.calls) if response.ok)
             job = next((each for each in answers if isinstance(each, Job)), None)
             if job is None or key_of(job) != key_of(request.obj):

@@ -12,6 +12,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.batch.cron_jobs import job_was_read_without_namespace
 from wavetank.invariants.kube.controllers.waste import REACTIVE_CONTROLLERS, REPEATS
 from wavetank.invariants.kube.oracle.daemon_sets import target_node
 from wavetank.invariants.kube.oracle.names import (
@@ -23,6 +24,7 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events
 from wavetank.invariants.kube.oracle.state import is_not_a_success, was_fault_injected
 from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import about
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.apiserver.requests import Create, Delete, Request, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked
@@ -193,6 +195,7 @@ def predictable_rejections(
     source="API conventions: concurrency control and consistency",
     sees=(Answered,),
     ghosts=(predictable_rejections,),
+    unless=job_was_read_without_namespace,
     only=Only(where=is_not_a_success),
 )
 def controller_does_not_repeat_doomed_request(
@@ -206,12 +209,13 @@ def controller_does_not_repeat_doomed_request(
 
     Examples are a create for a name that its own dependent holds, an update with an old
     resourceVersion, and a write to a deleted object. Rejections by admission control are exempt:
-    real controllers retry those with a rate limit.
+    real controllers retry those with a rate limit. So is the Job of anomaly T22.
     """
     for seen in observed if rejections else ():
         for each in () if seen.response.ok else rejections.get(seen.process, ()):
             if each.count >= REPEATS and each.request == seen.request:
-                yield (
+                yield about(
+                    each.request.obj.metadata.name if isinstance(each.request, Create) else None,
                     f"{seen.sentence()}; it has sent this request {each.count} times, although its "
-                    "caches are up to date and have not changed"
+                    "caches are up to date and have not changed",
                 )

@@ -18,10 +18,13 @@ from wavetank.invariants.kube.networking.endpoint_contents import (
 from wavetank.invariants.kube.networking.endpoint_slices import find_membership_errors
 from wavetank.invariants.kube.oracle.endpoints import (
     backend_pods,
+    has_only_placeholder,
     is_managed_for,
     resolved_ports,
     selects_pods,
 )
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     ENDPOINT_SLICE_CONTROLLER,
     ZONE_LABEL,
@@ -140,13 +143,18 @@ def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Ite
     source="staging/src/k8s.io/endpointslice/reconciler.go: Reconcile",
     sees=(ReconcileBegan, Asked),
     by=(ENDPOINT_SLICE_CONTROLLER,),
+    ghosts=(missed_wakeups,),
 )
 def endpointslice_sync_skips_no_needed_write(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Any, ...],
+    asleep: MissedKeys = frozenset(),
 ) -> Iterator[str]:
     """A sync writes nothing only if the cached slices match the cached Service, pods and nodes."""
     began = observed[-1]
-    if not isinstance(began, ReconcileBegan):
+    if not isinstance(began, ReconcileBegan) or began.key in keys_stalled_by("J20", asleep):
         return
     view = began.view
     service = view.get(Service, str(began.key))
@@ -157,7 +165,7 @@ def endpointslice_sync_skips_no_needed_write(
     pods = backend_pods(service, view.list(Pod, namespace))
     errors = list(find_membership_errors(service, slices, pods))
     for each in slices:
-        if not is_controlled_by(each, service):
+        if not is_controlled_by(each, service) and not has_only_placeholder(service, slices):  # J21
             errors.append(f"the Service does not own EndpointSlice {key_of(each)}")
         errors += find_content_errors(service, each, pods)
         errors += _find_topology_errors(view, service, each)

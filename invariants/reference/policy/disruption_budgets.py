@@ -14,8 +14,8 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     DELETION_TIMEOUT,
     pods_covered_by,
 )
+from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.policy.disruption_budgets import (
-    DISRUPTION_CONTROLLER,
     find_status_error,
 )
 from wavetank.invariants.kube.policy.evictions import paid_for

@@ -16,10 +16,10 @@ from wavetank.invariants.kube.oracle.disruption_budgets import (
     desired_healthy,
     pods_covered_by,
 )
+from wavetank.invariants.kube.oracle.names import DISRUPTION_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.kube.oracle.public_facts import requests_in_flight
 from wavetank.invariants.kube.oracle.state import was_fault_injected
-from wavetank.invariants.kube.policy.disruption_budgets import DISRUPTION_CONTROLLER
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
 from wavetank.invariants.triggers import Fired, about, trigger

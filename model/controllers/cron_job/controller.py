@@ -26,6 +26,7 @@ from wavetank.model.client.asks import (
     has_failed,
 )
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.flags import CRON_JOB_LOOKUP
 from wavetank.model.client.view import View
 from wavetank.model.controllers.cron_job.clock import Zone, zone_named
 from wavetank.model.controllers.cron_job.schedule import Schedule, schedule
@@ -87,7 +88,11 @@ def reconcile(view: View, key: str) -> Reconciling:
         status = evolve(status, active=())
     created: Response = yield Create(job)
     if created.reason == "AlreadyExists":
+        if not view.flag(CRON_JOB_LOOKUP):  # the template's empty namespace (anomaly T22)
+            job = evolve(job, metadata=evolve(job.metadata, namespace=""))
         created = yield Get(Job.kind, key_of(job))
+        if created.code == 404:
+            yield from _say(view, cron, status, None, "")
     if not created.ok:
         return again_after(created)
     owner = controller_of(created.obj)

@@ -30,7 +30,7 @@ from wavetank.model.client.controller import Controller, WatchEvent, key_of_owne
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan, orphans_of
 from wavetank.model.controllers.daemon_set.nodes import new_pod, node_for, should_run
-from wavetank.model.controllers.daemon_set.placing import Plan, by_node, to_place, to_update
+from wavetank.model.controllers.daemon_set.placing import ByNode, Plan, by_node, to_place, to_update
 from wavetank.model.controllers.daemon_set.status import status_of
 from wavetank.model.controllers.expectations import (
     Expectations,
@@ -112,12 +112,32 @@ def reconcile(view: View, key: str) -> Reconciling:
     failed = failed or cleanup_failure
     if failed is not None:
         return again_after(failed)
-    until_available = available_in(claimed, owner.spec.min_ready_seconds, view.now)
+    seconds = owner.spec.min_ready_seconds
+    until_available = available_in(_with_timers(pods, seconds), seconds, view.now)
     waits = [each for each in (wait, until_available) if each]
     expiry = expiry_in((yield Recall()), owner.metadata.uid)
+    expiry = expiry or available_in(claimed, seconds, view.now)  # a lost timer is muted too
     wanted = status.desired_number_scheduled
     note = f"scheduled on {status.current_number_scheduled} of {wanted} nodes"
     return with_expiry(Reconciled(min(waits, default=None), note), expiry)
+
+
+def _with_timers(pods: ByNode, min_ready_seconds: int) -> Iterator[Pod]:
+    """Yield the pods whose availability triggers a sync.
+
+    A status update sets a timer for each node's oldest pod. A surge pod has only that of
+    ``updatePod``, which the work queue drops if an earlier one is pending (anomaly D20). These
+    timers have a second to spare.
+    """
+    yield from (here[0] for here in pods.values())
+    ready = (pod for here in pods.values() for pod in here if pod.status.ready)
+    started = None
+    for pod in sorted(ready, key=lambda each: each.status.ready_since or 0):
+        since = pod.status.ready_since or 0
+        if started is None or since > started + min_ready_seconds:
+            started = since
+        if since <= started + 1:
+            yield pod
 
 
 def _may_sync(owner: DaemonSet, now: int) -> Program[Ask, Any, bool]:

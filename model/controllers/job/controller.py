@@ -376,12 +376,26 @@ def _counted(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatu
     )
 
 
+def _is_late(view: View, event: WatchEvent) -> bool:
+    """Return whether the event shows a tracked pod of a Job that has finished (anomaly T21).
+
+    ``syncJob`` skips that Job, and only ``deletePod`` passes such a pod to the cleanup.
+    """
+    pod, old = event.obj, event.old or event.obj
+    if not is_tracked(pod) or is_deleting(pod) or owner_uid(old) != owner_uid(pod):
+        return False
+    job = view.get(Job, key) if (key := key_of_owner(Job.kind, pod)) else None
+    return job is not None and job.metadata.uid == owner_uid(pod) and is_finished(job)
+
+
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Job.kind:
         # A successor that a relist reports as an update releases no pods (anomaly T20).
         pods = view.list(Pod, event.obj.metadata.namespace) if event.type == "ADDED" else ()
         left = (pod for pod in pods if is_tracked(pod) and _has_replaced_job(view, pod))
         return (event.key, *(key_of(p) for p in left if key_of_owner(Job.kind, p) == event.key))
+    if _is_late(view, event):
+        return ()
     is_orphan = is_tracked(event.obj) and (
         controller_of(event.obj) is None or _has_replaced_job(view, event.obj)
     )

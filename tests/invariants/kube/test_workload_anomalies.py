@@ -1,8 +1,10 @@
-"""The model shows defects of real workload controllers, which only their own hunts report."""
+"""The model shows defects of real controllers, which only their own hunts report."""
 
 import pytest
+from attrs import evolve
 
 from wavetank.defects.bank import defect_named
+from wavetank.defects.source_edit import SourceEdit, apply_edits
 from wavetank.extensions import invariants_for
 from wavetank.generation.clusters import Cluster
 from wavetank.invariants.checker import Checker
@@ -18,19 +20,42 @@ from wavetank.scenarios.player import Player
 
 BREAK = "hold job-controller/Job; break_watch job-controller/Job"
 RECREATE = "delete_object Job; settle; apply Job; settle; release; settle"
+ADOPT = "delete_matching; at *:Delete:*; {}patch_object ownerReferences; settle"
+REUSE = "{}hold */ReplicaSet; patch_object; settle; apply b #2; settle; release"
+LATE = "hold */Pod; at *:Create:Pod; lose_answer; send; {}settle; release; settle"
+SURGE = "hold become_ready; roll_out; settle; become_ready; wait {}; release; settle"
 SCRIPTS = {
+    "D20": SURGE.format(2),
+    "F20": "patch_object; settle",
+    "F21": "apply all; settle; delete_pod @1; settle",
+    "I20": ADOPT.format("patch_object edited; send; at *:Delete:*; "),
+    "I21": REUSE.format("break_watch ReplicaSet; "),
+    "J20": "patch_object; settle",
+    "J21": "delete_matching; settle; apply; settle",
+    "T21": LATE.format("pass_time 10; "),
+    "T22": "at *:Create:Job; lose_answer; wait 7",
     "B20": "roll_out web:2; at deployment-controller:Update:ReplicaSet; scale web 1; settle",
     "T20": f"{BREAK}; {RECREATE}",
 }
 CONTROLS = {
+    "D20": SURGE.format(10),
+    "F20": "settle",
+    "F21": "delete_pod; settle; apply all; settle",
+    "I20": ADOPT.format(""),
+    "I21": REUSE.format(""),
+    "J20": "settle",
+    "J21": "delete_matching; settle",
+    "T21": LATE.format(""),
+    "T22": "at *:Create:Job; send; wait 7",
     "B20": "roll_out web:2; settle; scale web 1; settle",
     "T20": f"hold job-controller/Job; {RECREATE}",
 }
 
 
-def played(anomaly, script, hunt):
-    config = defect_named(anomaly).config
-    run = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE, hunt)))
+def played(anomaly, script, hunt, only="", **changes):
+    config = evolve(defect_named(anomaly).config, **changes)
+    invariants = [each for each in invariants_for(KUBE, hunt) if only in ("", each.name)]
+    run = Run(KUBE, config, Checker.of(KUBE, invariants))
     player = Player(run, Cluster(config, {}))
     for command in script.split("; "):
         player.play(command)
@@ -46,6 +71,30 @@ def test_anomaly_needs_its_cause_and_is_excused_in_other_hunts(anomaly):
     assert finding.invariant.name in defect_named(anomaly).breaks
     assert not played(anomaly, SCRIPTS[anomaly], "").findings
     assert not played(anomaly, CONTROLS[anomaly], anomaly).findings
+
+
+SIMILAR_FAULTS = {
+    "D20": ("daemon_set.controller", "_with_timers", "since <= started + 1", "False"),
+    "F21": ("disruption", "_keys", "if keys else", "if keys and not is_deleting(obj) else"),
+    "I20": ("garbage_collector", "_delete", "uid, version, propagation", "uid, propagation"),
+    "I21": ("garbage_collector", "_concerned", "owner) == WAITS", "owner) == GONE"),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("anomaly", SIMILAR_FAULTS)
+def test_the_same_symptom_without_the_cause_violates_the_ordinary_guarantee(anomaly):
+    (name,), (module, *edit) = defect_named(anomaly).holds, SIMILAR_FAULTS[anomaly]
+    with apply_edits([SourceEdit(f"wavetank.model.controllers.{module}", *edit)]):
+        (finding,) = played(anomaly, CONTROLS[anomaly], "", name).findings
+    assert finding.invariant.name == name
+
+
+@pytest.mark.parametrize(("then", "slices"), [("wait 3", 1), ("crash endpointslice-controller", 2)])
+def test_only_a_restart_replaces_a_relabelled_slice(then, slices):
+    (name,), faults = defect_named("J20").holds, {"crash process": 1}
+    run = played("J20", f"{SCRIPTS['J20']}; {then}; settle", "", name, faults=faults)
+    assert len(run.world.objects("EndpointSlice")) == slices
 
 
 def test_revision_holds_a_template_however_zero_values_are_encoded():

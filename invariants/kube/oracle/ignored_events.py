@@ -1,0 +1,175 @@
+"""The causes of the anomalies in which a controller is sent an event, but leaves its work undone.
+
+``missed_wakeups`` folds them in. Each cause is a mark ``("ANOMALY PROCESS", key)``. While the mark
+lasts, ``(PROCESS, key)`` excuses the key in the ordinary invariants.
+
+Sources: the event handlers in ``disruption.go``, ``job_controller.go``, ``daemon_controller.go``
+and ``graph_builder.go``, and ``StaleSlices`` in ``endpointslice_tracker.go``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from wavetank.invariants.kube.oracle.daemon_sets import has_earlier_timer, ready_surge_pods
+from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
+from wavetank.invariants.kube.oracle.endpoints import managing_service
+from wavetank.invariants.kube.oracle.jobs import has_tracking_finalizer, terminal_condition
+from wavetank.invariants.kube.oracle.names import (
+    DAEMON_SET_CONTROLLER,
+    DISRUPTION_CONTROLLER,
+    ENDPOINT_SLICE_CONTROLLER,
+    GARBAGE_COLLECTORS,
+    JOB_CONTROLLER,
+)
+from wavetank.invariants.kube.oracle.owner_references import waits_for_dependents
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.public_facts import (
+    clock_of,
+    delivered_objects,
+    is_up,
+    last_delivered,
+)
+from wavetank.invariants.kube.oracle.state import all_objects
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.observed import Answered, Notified
+from wavetank.model.cluster.cast import component_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.sorts import ProcessName
+
+MissedKeys = frozenset[tuple[str, str]]
+"""Pairs of a controller, or of a mark's first part, and a work queue key."""
+
+Changes = Iterator[tuple[str, str, bool]]
+"""An anomaly, a work queue key, and whether its cause begins or ends."""
+
+_ENDED_BY_RESTART = ("I21", "J20")
+
+
+def keys_stalled_by(anomaly: str, keys: MissedKeys) -> set[str]:
+    """Return the work queue keys for which the cause of this anomaly lasts."""
+    return {key for name, key in keys if name.startswith(f"{anomaly} ")}
+
+
+def initial_marks(plane: ControlPlane) -> MissedKeys:
+    """Return the marks of budgets that already overlap, since the warm-up is not observed."""
+    keys = MissedKeys()
+    for name in (each for each in plane.names if each.startswith(DISRUPTION_CONTROLLER)):
+        for pod in plane.objects("Pod"):
+            event = WatchEvent("ADDED", pod.kind, key_of(pod), pod)
+            keys = _changed(keys, name, (e for e in _of_budgets(plane, name, event) if e[2]))
+    return keys
+
+
+def with_ignored_events(
+    keys: MissedKeys, before: ControlPlane, seen: Notified | Answered, after: ControlPlane
+) -> MissedKeys:
+    """Return the keys with the marks that these events, or this failed request, begin or end."""
+    name, role = seen.process, component_of(seen.process)
+    if isinstance(seen, Answered):
+        is_retried = role == DAEMON_SET_CONTROLLER
+        return _changed(keys, name, _of_surge_pods(after, name, None)) if is_retried else keys
+    if role not in _CAUSES:
+        return keys
+    if keys and not is_up(before, name):
+        ended = [(e, key, False) for e in _ENDED_BY_RESTART for key in keys_stalled_by(e, keys)]
+        keys = _changed(keys, name, iter(ended))
+    for event in seen.events:
+        keys = _changed(keys, name, _CAUSES[role](after, name, event))
+    return keys
+
+
+def _changed(keys: MissedKeys, name: ProcessName, changes: Changes) -> MissedKeys:
+    for anomaly, key, begins in changes:
+        mark = f"{anomaly} {name}", key
+        if begins:
+            keys |= {mark}
+        elif mark in keys:
+            keys -= {mark, (name, key), (component_of(name), key)}
+    if not keys:
+        return keys
+    marked = ((ProcessName(first.partition(" ")[2]), key) for first, key in keys if " " in first)
+    excused = {(each, key) for process, key in marked for each in (process, component_of(process))}
+    return keys if excused <= keys else keys | excused
+
+
+def _of_budgets(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+    """A pod leaves a budget (F20), or changes while several budgets select it (F21)."""
+    selecting = [event.key] if event.kind == "PodDisruptionBudget" else []
+    budgets = delivered_objects(plane, name, "PodDisruptionBudget") if event.kind == "Pod" else ()
+    is_relabelled = event.old is not None and event.old.metadata.labels != event.obj.metadata.labels
+    for budget in budgets:
+        if pods_covered_by(budget, (event.obj,)):
+            selecting.append(key_of(budget))
+        elif is_relabelled and pods_covered_by(budget, (event.old,)):
+            yield "F20", key_of(budget), True
+    for key in selecting:
+        yield "F21", key, len(selecting) > 1
+        if len(selecting) == 1:
+            yield "F20", key, False
+
+
+def _of_slices(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+    """A slice's labels no longer name its Service or its controller (J20)."""
+    service = event.kind == "EndpointSlice" and event.old and managing_service(event.old)
+    if service and service != managing_service(event.obj):
+        yield "J20", service, True
+
+
+def _of_dependents(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+    """A relist hides the removal of a blocking dependent behind its successor (I21)."""
+    old = event.old
+    if event.type == "DELETED":
+        yield "I21", f"{event.kind} {event.key}", False
+    elif old is not None and old.metadata.uid != event.obj.metadata.uid:
+        blocked = {each.uid for each in old.metadata.owner_references if each.block_owner_deletion}
+        for owner in all_objects(plane) if blocked else ():
+            if owner.metadata.uid in blocked and (is_deleting(old) or waits_for_dependents(owner)):
+                yield "I21", f"{owner.kind} {key_of(owner)}", True
+
+
+def _of_jobs(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+    """A Job is delivered as finished before one of its pods is delivered as tracked (T21)."""
+    obj, old = event.obj, event.old
+    if event.kind == "Job":
+        if event.type != "ADDED":
+            yield "T21", event.key, False
+    elif has_tracking_finalizer(obj) and not is_deleting(obj) and (owner := controller_of(obj)):
+        is_new = old is None or not has_tracking_finalizer(old) or controller_of(old) != owner
+        job = last_delivered(plane, name, "Job", f"{obj.metadata.namespace}/{owner.name}")
+        if is_new and job and is_controlled_by(obj, job) and terminal_condition(job.status):
+            yield "T21", key_of(job), True
+
+
+def _of_surge_pods(plane: ControlPlane, name: str, event: WatchEvent | None) -> Changes:
+    """A surge pod waits for minReadySeconds without a timer of its own (D20).
+
+    Another pod's earlier timer, or the retry of a failed request (``event`` is None), has displaced
+    it. Or there never was one, because the pod was already ready when it was listed.
+    """
+    if event is not None and event.kind not in ("DaemonSet", "Pod"):
+        return
+    for owner in delivered_objects(plane, name, "DaemonSet"):
+        seconds, key = owner.spec.min_ready_seconds, key_of(owner)
+        if event and event.obj is not owner and not is_controlled_by(event.obj, owner):
+            continue
+        pods = delivered_objects(plane, name, "Pod") if seconds else ()
+        pods = [pod for pod in pods if is_controlled_by(pod, owner)]
+        earliest = clock_of(plane, name) - seconds
+        waiting = [e for e in ready_surge_pods(pods) if (e.status.ready_since or 0) >= earliest]
+        if event and not waiting:
+            yield "D20", key, False
+        for pod in waiting:
+            is_listed = event is not None and event.old is None and event.obj is pod
+            if event is None or is_listed or has_earlier_timer(pod, pods, seconds):
+                yield "D20", key, True
+
+
+_CAUSES: dict[str, Callable[[ControlPlane, str, WatchEvent], Changes]] = {
+    DAEMON_SET_CONTROLLER: _of_surge_pods,
+    DISRUPTION_CONTROLLER: _of_budgets,
+    ENDPOINT_SLICE_CONTROLLER: _of_slices,
+    JOB_CONTROLLER: _of_jobs,
+    **dict.fromkeys(GARBAGE_COLLECTORS, _of_dependents),
+}
