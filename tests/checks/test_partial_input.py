@@ -97,6 +97,7 @@ def test_generated_secret_has_the_declared_keys(source, key, exists):
         ((), "default", "HelmRelease x"),
         ((), "other", "the cluster"),
         ((obj("Secret", "unrelated"),), "other", ""),
+        ((obj("Secret", "store-v2"),), "default", ""),
         ((obj("Secret", "stores"),), "default", ""),
         (
             (custom("Cluster.postgresql.cnpg.io", "store"),),

@@ -166,6 +166,13 @@ def _copied_objects(manifests: Manifests, kind: str, name: str) -> Iterator[str]
             yield title
 
 
+@once
+def names_in_resources(manifests: Manifests) -> frozenset[str]:
+    """Return the strings in custom resources, such as a HelmRelease, that may refer to objects."""
+    users = (each for each in manifests.resources if each.qualified_kind not in SECRET_SOURCES)
+    return frozenset(word for each in users for word in _words(each.data.get("spec")))
+
+
 def _words(value: Any) -> Iterator[str]:
     """Yield all keys and strings."""
     if isinstance(value, str):
@@ -198,7 +205,7 @@ def _may_generate(
         is_given = name == resource.name or name in words
         return is_near and is_given and kind in ("Secret", "ConfigMap")
     is_unscoped = resource.namespace == "default" and not resource.get("metadata.namespace")
-    if namespace not in ("", resource.namespace, resource.name, *words) and not is_unscoped:
-        return False
+    if namespace not in ("", resource.namespace, resource.name, *words):
+        return is_unscoped and (is_named or name in words)
     families = resource.qualified_kind.lower().split(".")[:-1]
     return is_named or name in words or any(_contains(name, each) for each in families)

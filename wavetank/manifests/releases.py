@@ -74,6 +74,10 @@ class Releases:
         one, other = self.of(first), self.of(second)
         return bool(one and other) and one != other
 
+    def may_be_alternatives(self, first: Any, second: Any) -> bool:
+        """Return whether nothing shows that the two are ever installed into one cluster."""
+        return self.are_separate(first, second) and any(map(self.is_undeployed, (first, second)))
+
     def is_undeployed(self, obj: Any) -> bool:
         """Return whether it is from a chart or kustomization that nothing in the input deploys.
 

@@ -34,9 +34,10 @@ from wavetank.inventory.placeholders import (
     config_references,
 )
 from wavetank.inventory.runtime_objects import creating_jobs, has_named_creator
-from wavetank.inventory.suppliers import declared_names
+from wavetank.inventory.suppliers import declared_names, names_in_resources
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import ObjectMeta
@@ -181,15 +182,26 @@ def _with_near_name(
     unused = sorted(each.removeprefix(prefix) for each in spare if each.startswith(prefix))
     is_claim = needed.kind == PersistentVolumeClaim.kind
     near = get_close_matches(name, unused, 1, 0.5 if is_claim else 0.85)
+    near = near or [
+        e for e in unused if name.rpartition("-")[0] == e or e.rpartition("-")[0] == name
+    ]
     if not near:
         # A cluster that is given with its nodes and its storage has no further claims.
         is_complete = is_claim and manifests.of_kind("Node") and manifests.of_kind(needed.kind)
         return evolve(finding, weight=Severity.WRONG) if is_complete else finding
+    other = prefix + near[0]
+    source = next((each.source for each in generated_secrets(manifests).get(other, ())), other)
+    is_meant = (
+        get_close_matches(name, near[:1], 1, 0.75)
+        and near[0] not in names_in_resources(manifests)
+        and not releases_of(manifests).are_separate(finding.about, source)
+    )
     return evolve(
         finding,
         story=(f"{finding.story[0]}; did you mean {near[0]!r}, which no pod uses?",),
         suggestion=f"refer to {near[0]}, or {finding.suggestion}",
         weight=Severity.WRONG if is_claim else finding.weight,
+        meant=other if is_meant else "",
     )
 
 

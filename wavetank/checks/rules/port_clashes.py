@@ -194,9 +194,8 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
         is_running = other.replicas or other.kind == "DaemonSet"
         if daemon.kind != "DaemonSet" or not shared or not is_running:
             continue
-        pair, releases = (daemon.template_of, other.template_of), releases_of(manifests)
-        if releases.are_separate(*pair) and any(map(releases.is_undeployed, pair)):
-            continue  # they may be alternatives
+        if releases_of(manifests).may_be_alternatives(daemon.template_of, other.template_of):
+            continue
         is_certain = _covers(daemon.spec, other.spec) or (
             other.kind == "DaemonSet" and _covers(other.spec, daemon.spec)
         )

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from wavetank.checks.call_graph import merge_alike
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.inventory.workloads import kind_and_key_of
@@ -24,7 +25,14 @@ FIXES = {
 
 
 def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
-    """Yield a finding for each warning, about the object that contains its line."""
+    """Yield a finding for each warning, about the object that contains its line.
+
+    A chart's helper repeats its mistake in every object, so each release gets one of each type.
+    """
+    return merge_alike(_findings(manifests))
+
+
+def _findings(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
     if not manifests.warnings:
         return
     documents: dict[tuple[str, int], list[tuple[SourceLocation, str]]] = {}
@@ -39,7 +47,7 @@ def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
         neighbours = documents.get((place.file, place.document), ())
         above = (each for each in neighbours if each[0].line <= place.line)
         owner, title = max(above, key=lambda each: each[0].line, default=(place, ""))
-        yield ManifestFinding(
+        finding = ManifestFinding(
             warning.id,
             (": ".join(filter(None, (title, place.path, warning.message))),),
             warning.fix or FIXES.get(warning.id, ""),
@@ -48,6 +56,8 @@ def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
             about=title,
             place=evolve(place, template=owner.template),
         )
+        is_rendered = owner.release.startswith(("chart ", "HelmRelease ", "Application "))
+        yield owner.release if is_rendered else warning, finding
 
 
 FINDING_TYPES = (

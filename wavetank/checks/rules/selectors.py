@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
@@ -12,6 +13,7 @@ from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import workload_selector_matches_no_extra_pods
 from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads, workloads_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.selectors import LabelSelector
 
 SELECTOR_OVERLAP = FindingType(
@@ -33,6 +35,11 @@ def check_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
     yield from _check_service_overlap(manifests)
 
 
+def _selected(manifests: Manifests, obj: Any) -> list[Workload]:
+    found, releases = selected_workloads(manifests, obj), releases_of(manifests)
+    return [each for each in found if not releases.may_be_alternatives(obj, each.template_of)]
+
+
 def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report workloads that select another's pods. Jobs are skipped: their selector is
     generated.
@@ -42,9 +49,7 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
         if workload.selector is not None and workload.kind != "Job":
             by_selector.setdefault((workload.namespace, workload.selector), workload)
     for owner in by_selector.values():
-        others = [
-            each for each in selected_workloads(manifests, owner.template_of) if each != owner
-        ]
+        others = [each for each in _selected(manifests, owner.template_of) if each != owner]
         is_harmless = not owner.scaled_by and all(w.kind in ("Job", "CronJob") for w in others)
         if others:
             yield ManifestFinding(
@@ -70,7 +75,7 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
     A named port is exempt, since it routes only to pods that define the name.
     """
     for service in manifests.of_kind("Service"):
-        meta, reached = service.metadata, selected_workloads(manifests, service)
+        meta, reached = service.metadata, _selected(manifests, service)
         for port in service.spec.ports if len(reached) > 1 else ():
             target = port.target_port or port.port
             with_port = [each for each in reached if lists_port(each, target)]
