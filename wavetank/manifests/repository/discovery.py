@@ -230,7 +230,7 @@ class _Survey:
             draft.add(Build(draft, folder).run())
         is_placed = any(each.get("metadata.namespace") for each in draft.documents)
         is_separate = self._is_aside(folder) or not (is_placed or self._is_top(folder))
-        return [Root(folder, (draft.finish(),), is_separate)]
+        return [Root(folder, (draft.finish(),), is_separate, not self._is_top(folder))]
 
     def _charts(self) -> Iterator[_Candidate]:
         space, parts = self.space, self.dependencies

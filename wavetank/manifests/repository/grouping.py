@@ -24,11 +24,13 @@ class Root:
     """A release that nothing else deploys, followed by all that it deploys.
 
     ``is_separate``: it is checked alone, as an example is, or a chart whose namespace is unknown.
+    ``is_overlay``: it is a kustomization that was found in a directory, and not named by the user.
     """
 
     path: str
     releases: tuple[Release, ...]
     is_separate: bool = False
+    is_overlay: bool = False
 
     @cached_property
     def objects(self) -> dict[tuple[str, str, str], Document]:
@@ -90,26 +92,31 @@ def _by_cluster(root: Root) -> Iterator[Root]:
             group[1].append(release)
         for number, (_, releases) in enumerate(groups):
             label = releases[0].name if number else cluster
-            yield Root(
-                f"{root.path} ({label})" if label else root.path, tuple(releases), root.is_separate
-            )
+            path = f"{root.path} ({label})" if label else root.path
+            yield evolve(root, path=path, releases=tuple(releases))
 
 
 def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
     """Return the environments. Each root is in at least one."""
     roots = [each for root in found for each in _by_cluster(root)]
     rivals = {a: {b for b in roots if a is not b and a.conflicts_with(b)} for a in roots}
+    overlays = {
+        each for each in roots if each.is_overlay and not any(r.tool for r in each.releases)
+    }
+    separate = {each for each in roots if each.is_separate}
+    if any(rivals[each] & overlays for each in overlays):  # which of them go together is unknown
+        separate |= overlays
     groups = []
     for cluster in dict.fromkeys(each.releases[0].cluster for each in roots):
-        pool = [r for r in roots if not r.is_separate and r.releases[0].cluster == cluster]
+        pool = [r for r in roots if r not in separate and r.releases[0].cluster == cluster]
         common = [each for each in pool if rivals[each].isdisjoint(pool)]
         first, *others = separate_alternatives([r for r in pool if r not in common]) or [[]]
         groups.append(first + common)
         for group in others:
             used = {name for each in group for name in each.namespaces}
             groups.append(group + [r for r in common if r.namespaces & used or not r.namespaces])
-    nodes = [r for r in roots if not r.is_separate and {key[0] for key in r.objects} == {"Node"}]
-    groups += [[each, *nodes] for each in roots if each.is_separate]
+    nodes = [r for r in roots if r not in separate and {key[0] for key in r.objects} == {"Node"}]
+    groups += [[each, *nodes] for each in roots if each in separate]
     environments = []
     for group in filter(None, groups):
         excluded = {*group, *(r for each in group for r in rivals[each] if r.is_replaced_by(each))}
