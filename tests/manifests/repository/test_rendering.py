@@ -113,6 +113,13 @@ def test_an_image_tag_that_a_pipeline_sets_is_undecided(helm):
     assert replicas(found) and "'shop:'" in found.unread[0].reason
 
 
+def test_a_warning_about_rendered_text_points_to_the_template(helm):
+    text = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, name: NAME}"
+    files = {f"chart/templates/{name}.yaml": text.replace("NAME", name) for name in "ab"}
+    (warning,) = read(chart() | files).environments[0].manifests().warnings
+    assert warning.place.file == "chart/templates/a.yaml" and "line" not in warning.message
+
+
 def test_other_commands_render_one_directory(kustomize):
     write(OVERLAYS | {"nodes.yaml": THREE, "dev/kustomization.yaml": "resources: [gone]"})
     found = read_dump(["nodes.yaml", "prod"])

@@ -185,8 +185,11 @@ def render_chart(
             draft.may_lack_values = True
             continue
         found.append(_locate(space, folder, each))
-        own = (w for w in parsed.warnings if w.place.document == each.place.document)
-        draft.warnings += [evolve(warning, place=found[-1].place) for warning in own]
+        for warning in (w for w in parsed.warnings if w.place.document == each.place.document):
+            # The user never sees the rendered lines, and a helper repeats its fault in each object.
+            message = re.sub(r"on line \d+", "before it", warning.message)
+            if all(message != known.message for known in draft.warnings):
+                draft.warnings.append(evolve(warning, place=found[-1].place, message=message))
     return found
 
 
