@@ -1,9 +1,11 @@
-"""Example operator with a bug: creates a Deployment per Website and deletes orphaned ones.
+r"""Example operator with a bug: creates a Deployment per Website and deletes orphaned ones.
 
-    wavetank hunt --operator examples/operator/tidy.py examples/operator
+    wavetank hunt --operator examples/operator/tidy.py examples/operator \
+        --invariant operator_converges_to_fault_free_state
 
 It reconciles every 20 seconds. To reduce load, it lists Websites from the API server's watch cache
 (``resource_version="0"``), as client-go's informers do. The cluster has several API servers.
+Without ``--invariant``, the hunt first finds that it never recreates a Deployment.
 """
 
 import asyncio

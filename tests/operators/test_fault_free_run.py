@@ -188,3 +188,14 @@ def test_the_main_block_runs_its_own_registry(name, library, write):
         pytest.skip(f"pip install kopf {library}")
     outcome = after_creation(case(name))
     assert outcome.entry_point == "the __main__ block" and write in str(outcome.tank.story)
+
+
+@pytest.mark.slow
+def test_a_hot_loop_ends_the_run_early(tmp_path):
+    source = """
+    def reconcile(site):
+        while True:
+            set_status(site, phase=str(time.time()))
+    """
+    tank = after_creation(hunt_for(tmp_path, source)).tank
+    assert tank.broken == ("operator_eventually_stops_writing",) and len(tank.writes) == 100

@@ -152,7 +152,7 @@ def _print_result(operator: str, result: Any, kept: SaveResult, old: str | None)
             + format_names(result.refused)
         )
     print_untested(result)
-    if result.undecided:
+    if result.undecided and not result.found:
         why = why_unanswered(result.unanswered) or "the operator sent too many requests"
         print_line(
             f"the final state of {format_count(result.undecided, 'run')} was not judged: {why}"

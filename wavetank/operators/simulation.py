@@ -6,6 +6,7 @@ watch events delivered, controllers run and user operations sent.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 from http import HTTPStatus
@@ -20,6 +21,7 @@ from wavetank.operators.cluster import BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVA
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.exec_streams import open_stream
 from wavetank.operators.lifecycle import UPGRADE
+from wavetank.operators.records import MIN_HEARTBEAT_INTERVAL_S
 from wavetank.operators.timer_queue import TimerQueue
 from wavetank.operators.transport import ServerConnection
 from wavetank.operators.upgrades import describe_restarts
@@ -59,6 +61,8 @@ MAX_EXCHANGES = 10_000
 """Number of requests and watch deliveries at which a run is cut short."""
 MAX_WRITES = 600
 """Number of effective writes at which a run is cut short. Only a hot loop makes that many."""
+MAX_BURST = 100
+"""Likewise without faults, for updates of one object with no pause and no creation in between."""
 
 
 class OperatorSimulation(OperatorCluster):
@@ -186,7 +190,7 @@ class OperatorSimulation(OperatorCluster):
         if request.method != "GET":
             self._grown_claims.update(grown_claims(self.session.seen))
             self._stir()
-        if len(self.log) > MAX_EXCHANGES or len(self.writes) > MAX_WRITES:
+        if len(self.log) > MAX_EXCHANGES or len(self.writes) > MAX_WRITES or self._is_spinning():
             self.tell(f"the run is cut short after {len(self.log):,} requests and watch events")
             self.is_cut_short = True
             self._finish()
@@ -203,6 +207,17 @@ class OperatorSimulation(OperatorCluster):
         else:
             delay = fault.seconds if fault is not None and fault.what == "slow" else 0.0
             self.agenda.after(NETWORK_LATENCY_S + delay, lambda: talk.answer(answer))
+
+    def _is_spinning(self) -> bool:
+        if len(self.writes) < MAX_BURST or self.fate.struck:
+            return False
+        burst: Counter[str] = Counter()
+        later = self.agenda.now
+        for when, (shape, _) in zip(self.writes[::-1], self.crash_points[::-1], strict=False):
+            if later - when >= MIN_HEARTBEAT_INTERVAL_S or shape.startswith(("POST", "DELETE")):
+                break
+            burst[shape], later = burst[shape] + 1, when
+        return max(burst.values(), default=0) >= MAX_BURST
 
     # -- Watches ----------------------------------------------------------------------------------
 

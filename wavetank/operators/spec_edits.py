@@ -11,7 +11,6 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.manifests.field_values import (
-    ABSENT,
     Path,
     alternative_values,
     field_name,
@@ -21,7 +20,7 @@ from wavetank.manifests.field_values import (
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field
-from wavetank.model.api.wire import freeze, thaw
+from wavetank.model.api.wire import ABSENT, freeze, thaw
 from wavetank.model.apiserver.custom import custom_causes
 from wavetank.model.apiserver.terms import Terms
 

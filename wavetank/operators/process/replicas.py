@@ -123,7 +123,7 @@ class ReplicaSimulation(ProcessSimulation):
         self._other = standby
         self.tell("a second replica starts")
         self._wait_until(lambda: standby in self._contenders or not self._other, self.waiting.limit)
-        if self._other is None:
+        if self._other is not standby:
             return f"a second replica cannot run here: {self._other_exit}"
         return "" if standby in self._contenders else "a second replica does not ask for the Lease"
 
