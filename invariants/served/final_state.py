@@ -151,10 +151,17 @@ def _stabilizer(plane: ControlPlane) -> Callable[[str], str]:
     labelled = (obj.metadata.labels.get(key, "") for obj in objects for key in _REVISION_LABELS)
     hashes = {found[0] for each in labelled if (found := re.search(r"[a-z\d]{5,}$", each))}
     revision = re.compile(rf"\b({'|'.join(sorted(hashes))})\b" if hashes else "(?!)")
+    sets = [obj for obj in objects if obj.kind == "StatefulSet"]
+    members = {
+        f"{o.metadata.name}-{o.spec.start + n}" for o in sets for n in range(o.spec.replicas)
+    }
+
+    def without_suffix(name: re.Match[str]) -> str:
+        return name[0] if name[0] in members else f"{name[1]}*"
 
     def stable(text: str) -> str:
         text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
-        return _TIME.sub("<time>", revision.sub("*", generated.sub(r"\1*", text)))
+        return _TIME.sub("<time>", revision.sub("*", generated.sub(without_suffix, text)))
 
     return stable
 

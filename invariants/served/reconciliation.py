@@ -186,6 +186,13 @@ def operator_eventually_removes_its_finalizer(
 # -- Claims ---------------------------------------------------------------------------------------
 
 
+def _is_leaving(plane: ControlPlane, obj: Any) -> bool:
+    """Return whether an object or all of its owners are deleted."""
+    owners = {each.uid for each in obj.metadata.owner_references}
+    live = (kv.value.metadata.uid for kv in plane.store.keys.values() if not is_deleting(kv.value))
+    return is_deleting(obj) or (bool(owners) and owners.isdisjoint(live))
+
+
 def _user_of_claim(plane: ControlPlane, key: str) -> str:
     """Return the name of a workload or pod that needs the claim and is not on its way out."""
     for workload in plane.stored_objects("StatefulSet"):
@@ -193,14 +200,14 @@ def _user_of_claim(plane: ControlPlane, key: str) -> str:
         stems = [each["metadata"]["name"] for each in spec.volume_claim_templates]
         ordinals = range(spec.start, spec.start + spec.replicas)
         keys = (f"{meta.namespace}/{stem}-{meta.name}-{n}" for stem in stems for n in ordinals)
-        if not is_deleting(workload) and key in keys:
+        if key in keys and not _is_leaving(plane, workload):
             return object_name(workload)
     for workload in plane.stored_objects("Deployment"):
         meta, spec = workload.metadata, workload.spec
         volumes = spec.template.spec.rest.get("volumes") or ()
         claims = (each.get("persistentVolumeClaim") or {} for each in volumes)
         keys = (f"{meta.namespace}/{each.get('claimName')}" for each in claims)
-        if spec.replicas and not is_deleting(workload) and key in keys:
+        if spec.replicas and key in keys and not _is_leaving(plane, workload):
             return object_name(workload)
     for pod in plane.stored_objects("Pod"):
         is_active = not is_deleting(pod) and pod.status.phase not in ("Succeeded", "Failed")
