@@ -15,7 +15,6 @@ from wavetank.checks.formats import finding_of_counterexample
 from wavetank.checks.neighbourhood import Neighbourhoods, only
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rules import upgrades as types
-from wavetank.checks.rules.custom_kinds import UNKNOWN_PODS
 from wavetank.checks.rules.operations import TIMEOUT
 from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests
 from wavetank.checks.upgrade.plan import Upgrade, entries_of, plan_between
@@ -84,8 +83,7 @@ def judge_environment(
     found = [each for each in base.causes if each.is_a(TIMEOUT)]
     existing = []
     for each in head.causes:
-        is_untested = each.is_a(UNKNOWN_PODS) and each.about in changed and not simulated
-        if (own := each if is_untested else baseline.introduced(each, head.causes)) is None:
+        if (own := baseline.introduced(each, head.causes)) is None:
             existing.append(each)
         elif not (any(e.is_a(TIMEOUT) for e in found) and own.operation):  # the base may have it
             found.append(_graded(own, baseline, new, changed))
