@@ -218,23 +218,20 @@ class Build:
                 return []  # it refers to what was left out
             raise
         rewrite = rewrite or (lambda text: substitute_known(text, self.options.variables))
-        return [each for text in split_text(output) for each in self._objects(rewrite(str(text)))]
+        found = []
+        for text in split_text(output):
+            with self.draft.attempt():
+                found += self._objects(rewrite(str(text)))
+        return found
 
     def _objects(self, text: str) -> list[Document]:
         """Parse an object once, however many overlays leave it unchanged."""
         origin = _ORIGIN_PATH.search(text)
         path = os.path.normpath(os.path.join(self.folder, origin[1])) if origin else ""
-        with self.draft.attempt():
-            if not origin or path not in self.files:
-                return list(self._parse(text))
-            key = (
-                "built",
-                path,
-                self.files[path],
-                text.replace(origin[0], "").encode(errors="replace"),
-            )
-            return self.space.renderer.once(key, lambda: list(self._parse(text)))
-        return []
+        if not origin or path not in self.files:
+            return list(self._parse(text))
+        key = "built", path, self.files[path], text.replace(origin[0], "").encode(errors="replace")
+        return self.space.renderer.once(key, lambda: list(self._parse(text)))
 
     def _parse(self, text: str) -> Iterator[Document]:
         parsed = parse_text(self.draft.place.file, text)
