@@ -77,9 +77,10 @@ def test_a_note_for_many_workloads_keeps_to_two_lines():
 @pytest.mark.slow
 def test_invalid_pods_are_reported_by_their_cause_at_the_field(check):
     mounting = container(volumeMounts=[{"name": "certs", "mountPath": "/certs"}])
-    text = "\n---\n".join(
-        json.dumps(o, indent=1) for o in served("db", mounting, kind="StatefulSet")
-    )
+    objects = served("db", mounting, kind="StatefulSet")
+    assert "there is no volume or claim template 'certs'" in check(objects).err
+    objects[0]["metadata"]["uid"] = "stored-by-an-older-release"
+    text = "\n---\n".join(json.dumps(each, indent=1) for each in objects)
     (found,) = json.loads(check(text, "--json").out)["causes"]
     assert found["story"][0].startswith("the API server rejects the pods of StatefulSet default/db")
     assert found["suggestion"] == "add certs to the pod's volumes, or remove the mounts"
