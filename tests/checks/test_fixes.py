@@ -53,7 +53,14 @@ def test_advice_for_one_pod_names_what_is_lacking(objects, advised, not_advised)
 
 
 @pytest.mark.slow
-def test_the_fixes_of_operations_are_simulated(tmp_path):
+@pytest.mark.parametrize(
+    ("budgets", "outage", "fix"),
+    [
+        ([], "drain-outage", "add a PodDisruptionBudget"),
+        ([small.budget(maxUnavailable=1)], "node-loss-outage", "spread the pods"),
+    ],
+)
+def test_the_fixes_of_operations_are_simulated(budgets, outage, fix, tmp_path):
     near = {
         "labelSelector": {"matchLabels": {"app": "web"}},
         "topologyKey": "kubernetes.io/hostname",
@@ -61,12 +68,11 @@ def test_the_fixes_of_operations_are_simulated(tmp_path):
     terms = [{"weight": 100, "podAffinityTerm": near}]
     affinity = {"podAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": terms}}
     objects = [workload(pods=template(pod={"affinity": affinity})), service()]
-    path = write(tmp_path, "all", [*objects, node("a", 4), node("b", 4), node("c", 4)])
+    path = write(tmp_path, "all", [*objects, *budgets, node("a", 4), node("b", 4), node("c", 4)])
     found = {each.type.id: each for each in check([path], budget="1", verify_notes=True).causes}
-    assert found["drain-outage"].suggestion.startswith("add a PodDisruptionBudget")
-    assert {name for name, each in found.items() if each.verified} == {
-        *("drain-outage", "node-loss-outage", "rollout-drops-requests")
-    }
+    assert found[outage].suggestion.startswith(fix)
+    assert "rollout-drops-requests" in found
+    assert [name for name, each in found.items() if not each.verified] == []
 
 
 @pytest.mark.slow
