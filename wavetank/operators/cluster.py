@@ -66,9 +66,11 @@ BUILTIN_INVARIANTS_PREFIX = "wavetank.invariants."
 """Module prefix of the built-in invariants."""
 
 REJECTED_REQUEST = "operator_requests_eventually_succeed"
+UP_TO_DATE = "operator_keeps_children_up_to_date"
+
 WRONG_END = (
     REJECTED_REQUEST,
-    "operator_keeps_children_up_to_date",
+    UP_TO_DATE,
     "operator_recreates_deleted_children",
     "operator_eventually_removes_its_finalizer",
 )

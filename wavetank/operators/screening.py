@@ -9,6 +9,8 @@ from itertools import islice
 
 from attrs import evolve
 
+from wavetank.invariants.served.final_state import describe_final_differences, object_name
+from wavetank.operators.cluster import UP_TO_DATE
 from wavetank.operators.interface import OperatorRun
 from wavetank.operators.lifecycle import UPGRADE
 from wavetank.operators.oracle import Oracle
@@ -110,6 +112,16 @@ class Screening:
                 return False
         return True
 
+    def _is_ignored(self, plan: OperatorPlan) -> bool:
+        """Return whether the last edit reaches no child. One that reaches only some is a bug."""
+        after = self.oracle.fault_free(plan).tank
+        if after.selected is not None or after.broken != (UP_TO_DATE,):
+            return False
+        before = self.oracle.fault_free(evolve(plan, errands=plan.errands[:-1])).tank
+        children = set(map(object_name, (*before.created, *after.created)))
+        old, new = ([e for e in each.final_state() if e[0] in children] for each in (before, after))
+        return not before.is_wrong and not any(describe_final_differences(old, new))
+
     def _objection(self, plan: OperatorPlan, whole: OperatorRun) -> str:
         """Return why the operator cannot work with what the last operation sets, or ""."""
         operation = plan.errands[-1]
@@ -119,6 +131,11 @@ class Screening:
             return "the operator reports the loss in the status" if is_reported else ""
         if operation.method != "PATCH" and not (operation.is_guess and operation.method == "POST"):
             return ""
+        if operation.may_be_ignored and UP_TO_DATE in whole.tank.broken and self._is_ignored(plan):
+            return (
+                "the operator ignores this edit, so the port is taken to be fixed at creation; "
+                f"--invariant {UP_TO_DATE} reports it as a violation"
+            )
 
         def trouble(outcome: OperatorRun) -> str:
             tank = outcome.tank

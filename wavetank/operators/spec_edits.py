@@ -34,6 +34,7 @@ _IDENTITY_FIELD = re.compile("(name|ref|selector|matchLabels|class)$", re.I)
 """Strings in or below these fields refer to something else, or are usually immutable."""
 _CREATION_FIELD = re.compile("^(init(ial|db)?|bootstrap|restore|seed|dataSource)([A-Z_]|$)")
 """By convention, these fields and those below them are read only when a resource is created."""
+_PORT_FIELD = re.compile(r"([._]port|Port)$")
 _SHARED_MAP = re.compile("(labels|annotations|limits|requests|selector)$", re.I)
 
 
@@ -50,6 +51,11 @@ class SpecEdit:
     patch: Any
     is_guess: bool
     revert: SpecEdit | None = None
+
+    @property
+    def is_port(self) -> bool:
+        """Whether it changes a port, which some APIs fix at creation without a rule in the CRD."""
+        return bool(_PORT_FIELD.search(self.field))
 
 
 def spec_edits(resource: CustomResource, objects: Sequence[Any]) -> list[SpecEdit]:

@@ -53,6 +53,7 @@ class UserOperation:
     - ``words``: a description of the operation, for reports.
     - ``method``, ``path``, ``body``: the HTTP request.
     - ``is_guess``: whether it has a generated value or target, which may be invalid.
+    - ``may_be_ignored``: whether it is a generated edit of a port, beside edits of other fields.
     """
 
     words: str
@@ -60,6 +61,7 @@ class UserOperation:
     path: str
     body: str = ""
     is_guess: bool = field(default=False, eq=False)
+    may_be_ignored: bool = field(default=False, eq=False)
 
 
 Operations = tuple[UserOperation, ...]
@@ -264,7 +266,8 @@ def _resource(resource: CustomResource, config: KubeConfig) -> _Subject:
 
     def operation(edit: SpecEdit) -> UserOperation:
         words = f"sets {edit.field} of {object_name(resource)} to {json_text(edit.value)}"
-        return UserOperation(words, "PATCH", delete.path, json_text(edit.patch), edit.is_guess)
+        patch = UserOperation(words, "PATCH", delete.path, json_text(edit.patch), edit.is_guess)
+        return evolve(patch, may_be_ignored=edit.is_port and not all(e.is_port for e in edits))
 
     edits = spec_edits(resource, config.objects)
     reverts = {operation(each): operation(each.revert) for each in edits if each.revert}
