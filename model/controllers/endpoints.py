@@ -211,6 +211,14 @@ def _observe(lost: LostSlices, event: WatchEvent) -> LostSlices:
     return (pairs | {(was, old.metadata.uid)} if was else pairs) or None
 
 
+def _has_only_ended(old: Pod, pod: Pod) -> bool:
+    """Return whether a pod became terminal, unnoticed by ``podEndpointsChanged`` (anomaly J23)."""
+    if not is_terminal(pod) or is_terminal(old) or is_deleting(pod) or is_deleting(old):
+        return False
+    was, now = ((e.status.ready, e.status.pod_ip, e.metadata.labels) for e in (old, pod))
+    return was == now and bool(pod.status.pod_ip)
+
+
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Service.kind:
         return (event.key,)
@@ -220,6 +228,8 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Node.kind:  # upstream retries a sync until its pods' nodes are cached
         return tuple(map(key_of, view.list(Service))) if event.type == "ADDED" else ()
     pod, old = event.obj, event.old or event.obj
+    if event.type == "MODIFIED" and _has_only_ended(old, pod):
+        return ()
     return tuple(
         key_of(service)
         for service in view.list(Service, pod.metadata.namespace)

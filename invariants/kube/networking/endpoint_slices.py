@@ -82,7 +82,27 @@ def endpointslice_is_replaced_after_relabelling(
     plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A Service's endpoints still converge after a label change has taken a slice from it."""
-    if stalled := keys_stalled_by("J20", asleep):
+    yield from _find_stalled(plane, keys_stalled_by("J20", asleep))
+
+
+@eventually(
+    "kube",
+    source="EndpointSlice documentation",
+    within=rounds_to_converge,
+    needs=runs_controllers(ENDPOINT_SLICE_CONTROLLER),
+    anomaly="J23",
+    ghosts=(missed_wakeups,),
+    unless=missed_wakeups,
+)
+def endpointslice_drops_unready_pod_that_ends(
+    plane: ControlPlane, asleep: MissedKeys
+) -> Iterator[str]:
+    """A pod that was not ready loses its endpoint too when it succeeds or fails."""
+    yield from _find_stalled(plane, keys_stalled_by("J23", asleep) - keys_stalled_by("J20", asleep))
+
+
+def _find_stalled(plane: ControlPlane, stalled: set[str]) -> Iterator[str]:
+    if stalled:
         services = managed_services(plane, ENDPOINT_SLICE_CONTROLLER, ())
         yield from _find_outdated(plane, (each for each in services if key_of(each) in stalled))
 

@@ -4,7 +4,7 @@
 lasts, ``(PROCESS, key)`` excuses the key in the ordinary invariants.
 
 Sources: the event handlers in ``disruption.go``, ``job_controller.go``, ``daemon_controller.go``
-and ``graph_builder.go``, and ``StaleSlices`` in ``endpointslice_tracker.go``.
+and ``graph_builder.go``; ``StaleSlices`` and ``podEndpointsChanged`` in ``endpointslice/util``.
 """
 
 from __future__ import annotations
@@ -13,17 +13,19 @@ from collections.abc import Callable, Iterator
 
 from wavetank.invariants.kube.oracle.daemon_sets import has_earlier_timer, ready_surge_pods
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
-from wavetank.invariants.kube.oracle.endpoints import managing_service
+from wavetank.invariants.kube.oracle.endpoints import backend_pods, managing_service
 from wavetank.invariants.kube.oracle.jobs import has_tracking_finalizer, terminal_condition
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
     DISRUPTION_CONTROLLER,
     ENDPOINT_SLICE_CONTROLLER,
+    ENDPOINTS_CONTROLLER,
     GARBAGE_COLLECTORS,
     JOB_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.owner_references import waits_for_dependents
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import (
     clock_of,
     delivered_objects,
@@ -115,6 +117,19 @@ def _of_slices(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
     service = event.kind == "EndpointSlice" and event.old and managing_service(event.old)
     if service and service != managing_service(event.obj):
         yield "J20", service, True
+    yield from _of_backends(plane, name, event)
+
+
+def _of_backends(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+    """A Service's pod becomes terminal, with no change to its readiness or address (J23)."""
+    pod, old = event.obj, event.old
+    if event.kind == "Service":
+        yield "J23", event.key, False
+    elif event.kind == "Pod" and old is not None and is_terminal(pod) and not is_deleting(pod):
+        is_same = (is_ready(old), old.status.pod_ip) == (is_ready(pod), pod.status.pod_ip)
+        for service in delivered_objects(plane, name, "Service") if is_same else ():
+            if backend_pods(service, (old,)):
+                yield "J23", key_of(service), True
 
 
 def _of_dependents(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
@@ -170,6 +185,7 @@ _CAUSES: dict[str, Callable[[ControlPlane, str, WatchEvent], Changes]] = {
     DAEMON_SET_CONTROLLER: _of_surge_pods,
     DISRUPTION_CONTROLLER: _of_budgets,
     ENDPOINT_SLICE_CONTROLLER: _of_slices,
+    ENDPOINTS_CONTROLLER: _of_backends,
     JOB_CONTROLLER: _of_jobs,
     **dict.fromkeys(GARBAGE_COLLECTORS, _of_dependents),
 }

@@ -52,6 +52,9 @@ def expected_pod_was_never_observed(
     The pod began to terminate or changed its owner before its creation was delivered, and a relist
     skipped that version. Or it changed its owner while the controller was deleting it. The excuse
     ends if the watch delivers the creation after all, or the controller restarts.
+
+    A real controller keeps expectations by name, so a recreated owner also waits for a pod that a
+    running sync creates for its predecessor.
     """
     if isinstance(seen, ApiEvent):
         for controller, owner in _unobserved_by(seen, after):
@@ -81,7 +84,13 @@ def _unobserved_by(seen: ApiEvent, plane: ControlPlane) -> Iterator[tuple[str, s
     """Yield the controller and owner UID of a pod that leaves before its creation is delivered."""
     old = seen.before or seen.obj
     reference = controller_of(old) if seen.kind == Pod.kind else None
-    if reference is None or reference.kind not in _CONTROLLERS or seen.verb == "created":
+    if reference is None or reference.kind not in _CONTROLLERS:
+        return
+    if seen.verb == "created":
+        if seen.by in plane.config.real_components:  # the model keeps expectations by UID
+            owner = plane.object(reference.kind, f"{old.metadata.namespace}/{reference.name}")
+            if owner is not None and owner.metadata.uid != reference.uid:
+                yield seen.by, owner.metadata.uid
         return
     is_leaving = seen.verb == "deleted" or is_deleting(seen.obj)
     if is_leaving or not has_controller_uid(seen.obj, reference.uid):

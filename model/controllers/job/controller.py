@@ -116,7 +116,7 @@ def reconcile(view: View, key: str) -> Reconciling:
 def reconcile_1_34(view: View, key: str) -> Reconciling:
     """Sync one Job as Kubernetes 1.34.3 does: a Job in backoff reports no active pods.
 
-    This is kubernetes/kubernetes#139428, fixed in later releases.
+    This is kubernetes/kubernetes#139428, fixed in patch releases of 1.34 to 1.36.
     """
     return (yield from sync(view, key, partial(bring_further, as_of_1_34=True)))
 

@@ -5,6 +5,9 @@ that is gone or terminating at the next relist never counts as created. The expe
 after five minutes, but no timer requeues the owner: that takes another event, a restart, or the
 informer's resync after 12 to 24 hours, which the model leaves out.
 
+A real controller keeps expectations by name, unlike the model. It also stalls if the owner is
+recreated during a sync that then creates a pod for the old one.
+
 In issue 129795 a maintainer describes the missed event, and expects the expiry to end the wait. The
 stall itself is unconfirmed upstream.
 """
