@@ -346,6 +346,10 @@ class OperatorCluster(RunRecords):
         found = self.session.run.findings
         return next(each.evidence for each in found if each.invariant.name == invariant)
 
+    @property
+    def _is_worth_digests(self) -> bool:
+        return True
+
     def trace(self, invariant: str) -> Trace:
         """Return the trace up to the violation of ``invariant``."""
         for each in self.session.broken:
@@ -353,4 +357,4 @@ class OperatorCluster(RunRecords):
                 return each.trace
         run = Run.resume(self.session.run)
         run.set_outcome(each for each in run.findings if each.invariant.name == invariant)
-        return build_trace(run, None, "operator", None)
+        return build_trace(run, None, "operator", None, digested=self._is_worth_digests)

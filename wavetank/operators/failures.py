@@ -45,6 +45,8 @@ _UNREACHABLE = re.compile(
     r"|(cannot|could not|failed to|unable to) (connect|reach)",
     re.IGNORECASE,
 )
+_CONTEXT_FIELDS = re.compile(r'"controllerGroup":.*"reconcileID": ?"[^"]*", ?')
+"""What controller-runtime logs before the error itself."""
 _VARIABLE = re.compile(r"[\da-f-]*\d[\da-f-]*")
 
 
@@ -145,7 +147,8 @@ class Failures:
         """Record an error that the operator has logged."""
         line = " ".join(line.split())
         key = _VARIABLE.sub("", line)
-        cut = f"{line[:MAX_MESSAGE_LENGTH]}..." if len(line) > MAX_MESSAGE_LENGTH else line
+        cut = _CONTEXT_FIELDS.sub("", line)
+        cut = f"{cut[:MAX_MESSAGE_LENGTH]}..." if len(cut) > MAX_MESSAGE_LENGTH else cut
         self._errors[key] = self._errors.pop(key, 0) + 1
         self.last_error, self._lines[key] = cut, line
 

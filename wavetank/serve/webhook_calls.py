@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from typing import Any
+from urllib.parse import unquote
 
 from attrs import evolve
 
@@ -62,7 +63,7 @@ class WebhookCaller:
     def attach(self, call: Call) -> Call:
         """Return the request with its webhooks' responses. Raises :class:`WebhookPending`."""
         is_converted = self._converting(call.path) is not None
-        if not is_converted and (call.method == "GET" or not self._has_admission_webhooks()):
+        if not is_converted and (call.method == "GET" or not self._may_be_admitted(call.path)):
             return call
         answered, run = evolve(call, webhooks=self.replies), self._session.run
         if not is_watch(call.request):
@@ -75,8 +76,19 @@ class WebhookCaller:
         cache = self._session.plane.cache_for(CLIENTS)
         return {} if cache is None else cache.objects
 
-    def _has_admission_webhooks(self) -> bool:
-        return any(map(self._cached().get, _CONFIGURATIONS))
+    def _may_be_admitted(self, target: str) -> bool:
+        """Return False if no webhook has a rule for the resource, which saves a trial run."""
+        cached = self._cached()
+        plurals = {
+            resource.partition("/")[0]
+            for kind in _CONFIGURATIONS
+            for each in cached.get(kind, {}).values()
+            for webhook in each.obj.rest.get("webhooks") or ()
+            for rule in webhook.get("rules") or ()
+            for resource in rule.get("resources") or ()
+        }
+        parts = unquote(target.partition("?")[0]).split("/")
+        return not plurals.isdisjoint(("*", *parts, *(["pods"] if "bindings" in parts else [])))
 
     def _converting(self, target: str) -> CustomResourceDefinition | None:
         """Return the CRD of the kind at this path, if it has a real conversion webhook."""

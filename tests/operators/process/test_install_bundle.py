@@ -105,6 +105,24 @@ def test_a_sample_goes_to_the_only_namespace_that_the_role_covers(config, tmp_pa
     assert namespaces(explicit) == ["default"]
 
 
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_samples_are_read_as_scaffolded_and_listed(tmp_path, newline):
+    bundle = BUNDLE.read_text().replace(
+        "openAPIV3Schema:", "openAPIV3Schema:\n          required: [spec]"
+    )
+    (tmp_path / "install.yaml").write_text(bundle)
+    (samples := tmp_path / "samples").mkdir()
+    head = "apiVersion: example.com/v1\nkind: Site\nmetadata: {name: %s}\nspec:\n# Add fields\n"
+    for name, rest in (("empty", ""), ("full", "\n  size: 1\n"), ("unlisted", "")):
+        (samples / f"{name}.yaml").write_text(head % name + rest, newline=newline)
+    (samples / "kustomization.yaml").write_text("resources: [empty.yaml, ./full.yaml]")
+    notes = []
+    config = load_operator_cluster([str(tmp_path)], tell=notes.append)
+    sites = {o.metadata.name: o.spec for o in config.objects if o.kind == "Site.example.com"}
+    assert sites == {"home": {}, "empty": {}, "full": {"size": 1}}
+    assert "empty.yaml: the empty spec" in notes[0] and "unlisted.yaml: skipped" in notes[1]
+
+
 def test_the_user_can_choose_the_manager(tmp_path):
     chosen = edited(tmp_path, deployment="sites/kube-rbac-proxy")
     assert manager_of(chosen).container["name"] == "kube-rbac-proxy"

@@ -130,7 +130,8 @@ def test_a_retry_beyond_the_patience_is_undecided(tmp_path):
         connection = queues.HTTPConnection(queues.SERVER)
         body = '{"metadata": {"name": "first"}}'
         connection.request("POST", MAPS, body, {"Content-Type": "application/json"})
-        if connection.getresponse().status == 503:
+        response = connection.getresponse()
+        if response.status == 503 and not response.getheader("Retry-After"):
             time.sleep(30)
     """
     hunt = hunt_for(tmp_path, source)

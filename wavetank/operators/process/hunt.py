@@ -30,6 +30,7 @@ from wavetank.operators.shrinking import symptoms_of
 from wavetank.operators.status import complaints_of, custom_resources_in
 from wavetank.operators.user_operations import Operations, User
 from wavetank.serve.fault_schedule import InjectedFault
+from wavetank.support.interrupts import defer_interrupts
 
 DEFAULT_PATIENCE_S = 10.0
 SHORT_PATIENCE_S = 2.0
@@ -351,5 +352,8 @@ class ProcessHunt(OperatorHunt):
                     plan, outcome = each, again
                     break
         finally:
-            found.append(self._counterexample(plan, outcome, name))
+            with defer_interrupts() as interrupts:
+                found.append(self._counterexample(plan, outcome, name))
+        if interrupts:
+            raise KeyboardInterrupt
         return plan, outcome

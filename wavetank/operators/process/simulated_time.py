@@ -44,6 +44,8 @@ RECOVERY_S = 3600
 """Simulated seconds after the last user operation in which the operator may reach its end."""
 LATENESS = 0.5
 """The fraction of the time since the last activity by which a timer may fire late."""
+LATENESS_ON_SCHEDULE = 3.0
+"""The same once an operator has used up its wake-ups on a schedule, where each step means work."""
 FOLLOW_UP_S = 2.0
 """Seconds for which timers are punctual after a request, which may be the first of several."""
 SCHEDULE_GAP_S = 50.0
@@ -199,8 +201,10 @@ class SimulatedTimeSimulation(ProcessSimulation):
 
     def _lateness(self) -> float:
         now = self.agenda.now
-        since = self._asked_at if now - self._asked_at < FOLLOW_UP_S else self._punctual_at
-        return LATENESS * (now - since)
+        if now - self._asked_at < FOLLOW_UP_S:
+            return LATENESS * (now - self._asked_at)
+        is_skipping = self.waiting.is_on_schedule and self._active_at > self._punctual_at
+        return (LATENESS_ON_SCHEDULE if is_skipping else LATENESS) * (now - self._punctual_at)
 
     def _await_idle(self, pod: OperatorPod) -> float:
         """Read a replica's requests until it sleeps, and return the time of its next timer."""
@@ -253,7 +257,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
             self._wake_ups += 1
         most = MAX_WAKE_UPS_ON_SCHEDULE if self.waiting.is_on_schedule else MAX_WAKE_UPS
         if self.waiting.is_thorough:
-            most = MAX_WAKE_UPS if self.waiting.is_on_schedule else MAX_THOROUGH
+            most = MAX_WAKE_UPS // 2 if self.waiting.is_on_schedule else MAX_THOROUGH
         if self._wake_ups <= most:
             self._punctual_at = now
         else:

@@ -57,6 +57,8 @@ HOT_LOOP_WRITES = 50
 """Number of updates of one object that show a hot loop if the operator never becomes idle."""
 MAX_STATUS_STEPS = 3
 """Number of status changes in a row that count as progress. Further ones come from a timer."""
+MAX_DIGESTED_STEPS = 500
+"""Length above which a trace gets no state digests, which take longer than several runs."""
 MAX_USER_RETRIES = 4
 """Number of times a user repeats a conflicting request before the faults stop."""
 
@@ -224,6 +226,10 @@ class ProcessSimulation(OperatorSimulation):
         if not self.is_cut_short or self._is_hot_loop:
             super().judge(undisturbed)
 
+    @property
+    def _is_worth_digests(self) -> bool:
+        return self.session.steps <= MAX_DIGESTED_STEPS
+
     # -- Waiting ----------------------------------------------------------------------------------
 
     def _rest_for(self, seconds: float, until: Callable[[], bool] = lambda: True) -> bool:
@@ -354,6 +360,8 @@ class ProcessSimulation(OperatorSimulation):
         self._failed.discard(shape)
         if fault is not None and isinstance(answer, ServerResponse) and answer.code >= 400:
             self._failed.add(shape)
+            if fault.what != "throttled":  # with Retry-After, client-go would hide the failure
+                answer = evolve(answer, headers=())
         if fault is not None or not (shape in self._repeated or self._is_routine(request)):
             self._repeated.add(shape)
             self._note_activity()
