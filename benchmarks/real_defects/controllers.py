@@ -93,6 +93,18 @@ def ds_surge_timer_lost(cluster: Cluster) -> bool:
     return stays(lambda: len(cluster.objects("Pod")) > 2, 60)
 
 
+def ds_surge_skips_failure_backoff(cluster: Cluster) -> bool:
+    cluster.add_node("n1")
+    cluster.start("daemonset")
+    limits = {"maxSurge": 1, "maxUnavailable": 0} if cluster.has_trigger else {}
+    cluster.create("DaemonSet", "web", WORKLOAD | {"updateStrategy": {"rollingUpdate": limits}})
+    for _ in range(30):
+        for pod in cluster.objects("Pod"):
+            cluster.patch("Pod", name_of(pod), status={"phase": "Failed"})
+        time.sleep(0.3)
+    return len(cluster.objects("Pod")) > 5
+
+
 def recreated_owner_inherits_expectations(cluster: Cluster) -> bool:
     def recreate() -> None:
         cluster.delete("DaemonSet", "web")
@@ -276,6 +288,7 @@ CASES = (
     unmet_expectations_stall,
     deploy_stale_desired_replicas,
     ds_surge_timer_lost,
+    ds_surge_skips_failure_backoff,
     recreated_owner_inherits_expectations,
     job_backoff_reports_no_active,
     job_recreated_keeps_finalizers,

@@ -31,6 +31,11 @@ DEFECTIVE = {
         "settle; delete_matching p2-c0-1",
         ("scheduler", "resourceclaim-controller"),
     ),
+    "daemonset_does_not_accumulate_failed_pods": (
+        {"subject": "daemon_set_rejected", "web.surge": True},
+        "settle",
+        ("daemonset-controller",),
+    ),
     "job_reports_its_active_pods": (
         {"subject": "job", "work.parallelism": 2, "work.completions": None},
         "hold scheduler; settle; wait 1; delete_pod; settle",

@@ -9,6 +9,7 @@ reference for their statuses.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -37,13 +38,16 @@ from wavetank.invariants.kube.oracle.state import has_real_components
 from wavetank.invariants.kube.oracle.stateful_sets import desired_ordinals, is_ordered, ordinal_in
 from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import Job
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
+
+_MAX_FAILED_PODS = 4
+"""On one node: an old pod and a surge pod, and a duplicate of each after a stale read."""
 
 
 def _synced(plane: ControlPlane, process: str, asleep: MissedKeys) -> Iterator[tuple[Any, Any]]:
@@ -81,6 +85,25 @@ def daemonset_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Itera
         if may_have_missed_node_update(plane, owner):
             counts = {"observed_generation": owner.metadata.generation}
         yield from _wrong_counts(owner, counts)
+
+
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issues 30628 and 124388",
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(verbs=("created",), writers=(DAEMON_SET_CONTROLLER,)),
+    needs=has_real_components,
+)
+def daemonset_does_not_accumulate_failed_pods(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A DaemonSet does not go on creating pods while its failed ones pile up on a node."""
+    for seen in observed if DAEMON_SET_CONTROLLER in after.config.real_components else ():
+        own = (e for e in after.objects(Pod.kind) if controller_of(e) == controller_of(seen.obj))
+        failed = Counter(e.spec.node_name for e in own if is_terminal(e) and not is_deleting(e))
+        for node in (node for node, count in failed.items() if count > _MAX_FAILED_PODS):
+            yield f"{seen.sentence()}, although {failed[node]} failed pods remain on node {node}"
 
 
 def _reason_to_finish(job: Job, pods: list[Pod], now: int) -> str:
