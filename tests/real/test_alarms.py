@@ -13,6 +13,11 @@ from wavetank.real.releases import find_release
 from wavetank.real.trials import Trial, play
 
 CORRECT = {
+    "a dependent that is created during a foreground deletion waits for the others": (
+        {"subject": "owner_graph", "b.finalizer": "example.com/hold", "c.owners": "A"},
+        "settle; delete_matching 1 default/a; settle; apply ConfigMap default/c",
+        ("config-garbage-collector",),
+    ),
     "a patch stores the default labels of a Job": (
         {"subject": "cron_job_history", "tick.completes": True},
         "settle; wait 1; delete_with CronJob Orphan",

@@ -156,7 +156,13 @@ def _with_update(
             loop = f"{seen.sentence()}: {subject} has been updated {len(earlier)} times in a row"
         elif earlier.count(value) + 1 >= REPEATS:
             loop = f"{seen.sentence()}: {subject} keeps changing back to an earlier value"
-    values = writes.values.set(subject, (*earlier, value))
+    values = writes.values
+    is_real = component_of(ProcessName(seen.by)) in before.config.real_components
+    if is_real and not is_status and value not in earlier and (owner := controller_of(seen.obj)):
+        # A real controller reports each step of a rollout, in which counts go up and down.
+        key = f"{seen.obj.metadata.namespace}/{owner.name}"
+        values = values.discard(f"the status of {owner.kind} {key}")
+    values = values.set(subject, (*earlier, value))
     return UnpromptedWrites(writes.faults, values, writes.deletions, loop)
 
 

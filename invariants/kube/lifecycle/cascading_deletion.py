@@ -7,6 +7,7 @@ Sources: Kubernetes documentation (Garbage Collection; Owners and Dependents) an
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
@@ -20,6 +21,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
 )
 from wavetank.invariants.kube.oracle.public_facts import has_process, watched_streams
 from wavetank.invariants.topics import Only
+from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Update
@@ -40,7 +42,8 @@ def gc_removes_dangling_owner_references(
     """No object keeps a reference to an owner that is gone or is being deleted in the foreground.
 
     The object is deleted or, if it has another owner, loses that reference. The collector can
-    miss a reference that is restored before its cache has shown the removal.
+    miss a reference that is restored before its cache has shown the removal. The real one leaves
+    an object that is created during a foreground deletion until the earlier dependents are gone.
     """
     for name in (each for each in GARBAGE_COLLECTORS if has_process(plane, each)):
         watched = sorted(watched_streams(plane, name).intersection(KINDS))
@@ -55,12 +58,23 @@ def gc_removes_dangling_owner_references(
             for each in references:
                 found = (plane.object(each.kind, key) for key in owner_keys(obj, each))
                 owner = next((o for o in found if o and o.metadata.uid == each.uid), None)
+                if owner and name in plane.config.real_components and _is_late(plane, obj, owner):
+                    continue
                 if owner is None or waits_for_dependents(owner):
                     state = "is gone" if owner is None else "is being deleted in the foreground"
                     yield (
                         f"{obj.kind} {key_of(obj)} still has an ownerReference to {each.kind} "
                         f"{each.name} ({each.uid}), which {state}"
                     )
+
+
+def _is_late(plane: ControlPlane, obj: Any, owner: Any) -> bool:
+    """Return whether the object was certainly created after its owner's deletion began."""
+    mine, owners = (plane.store.get(store_key_of(each)) for each in (obj, owner))
+    if mine is None or owners is None or not is_deleting(owner):
+        return False
+    is_later = obj.metadata.creation_timestamp > owner.metadata.deletion_timestamp
+    return bool(is_later or mine.create_revision > owners.mod_revision)
 
 
 @transition(

@@ -91,4 +91,7 @@ def test_only_a_real_controller_may_lag_behind_a_burst_of_events(real):
     event = SimpleNamespace(kind="Pod", key="default/work-1", old="old")
     seen = SimpleNamespace(process="job-controller", events=(event,))
     replaced = versions_replaced_during_syncs.fold((), plane, seen, plane)
-    assert len(replaced) == len(real)
+    later = evolve(plane, clock=plane.clock + 1)
+    for now, count in (plane, 2), (later, 1):
+        again = versions_replaced_during_syncs.fold(replaced, now, seen, now)
+        assert [each[3] for each in again].count("old") == count * len(real)
