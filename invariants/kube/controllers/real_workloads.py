@@ -34,6 +34,7 @@ from wavetank.invariants.kube.oracle.stale_reads import (
     delivered_dependents,
     versions_replaced_during_syncs,
 )
+from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import has_real_components
 from wavetank.invariants.kube.oracle.stateful_sets import desired_ordinals, is_ordered, ordinal_in
 from wavetank.invariants.topics import Only
@@ -74,6 +75,8 @@ def _wrong_counts(owner: Any, counts: Mapping[str, int]) -> Iterator[str]:
     within=rounds_to_converge,
     needs=has_real_components,
     ghosts=(missed_wakeups,),
+    anomaly="B16",
+    unless=expected_pod_was_never_observed,
 )
 def daemonset_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A DaemonSet eventually reports its generation and counts, even if it cannot create pods.

@@ -12,6 +12,8 @@ from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
+from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import SERVER_ERROR
 from wavetank.invariants.kube.oracle.state import has_rare_operations
 from wavetank.invariants.selection import selector_matches
@@ -186,26 +188,35 @@ def _selects_pod(obj: Any, pod: Pod) -> bool:
     sees=(Notified,),
     by=tuple(POD_SELECTING_KINDS),
     needs=has_rare_operations,
+    ghosts=(missed_wakeups,),
 )
 def pod_event_enqueues_matching_services_and_pdbs(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Notified, ...],
+    asleep: MissedKeys = frozenset(),
 ) -> Iterator[str]:
     """A pod event enqueues the Services and PodDisruptionBudgets that select the pod, and no
     others.
 
-    Those that selected the pod before the event may also be enqueued.
+    Those that selected the pod before the event may also be enqueued. Anomalies F21 and J23 are the
+    exceptions.
     """
     for notification in observed if after.config.rare_wishes else ():
         name = notification.process
         if notification.stream != Pod.kind or name not in POD_SELECTING_KINDS:
             continue
         old_queue, new_queue = before.processes[name].queue, after.processes[name].queue
+        ignored = keys_stalled_by(
+            "J23" if POD_SELECTING_KINDS[name] == "Service" else "F21", asleep
+        )
         for key, each in after.informers[POD_SELECTING_KINDS[name]][name].objects.items():
             selects_now = any(_selects_pod(each.obj, event.obj) for event in notification.events)
             selected_before = any(
                 event.old and _selects_pod(each.obj, event.old) for event in notification.events
             )
-            if selects_now and key not in new_queue:
+            if selects_now and key not in new_queue and key not in ignored:
                 yield (
                     f"{notification.sentence()}, but does not enqueue {POD_SELECTING_KINDS[name]} "
                     f"{key}, which selects the pod"

@@ -71,7 +71,7 @@ def played(anomaly, script, hunt, only="", **changes):
 def test_anomaly_needs_its_cause_and_is_excused_in_other_hunts(anomaly):
     (finding,) = played(anomaly, SCRIPTS[anomaly], anomaly).findings
     assert finding.invariant.name in defect_named(anomaly).breaks
-    assert not played(anomaly, SCRIPTS[anomaly], "").findings
+    assert not played(anomaly, SCRIPTS[anomaly], "", rare_user_operations=True).findings
     assert not played(anomaly, CONTROLS[anomaly], anomaly).findings
 
 
