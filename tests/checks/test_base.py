@@ -282,3 +282,78 @@ def test_removing_what_supplied_an_object_is_an_error(judge):
     database = obj("Cluster", "db", "postgresql.cnpg.io/v1", spec={"instances": 2})
     user = idle(envFrom=[{"secretRef": {"name": "db-app"}}])
     assert judge([database, user], [user])[:2] == (1, {"missing-dependency": "error"})
+
+
+def mounting(volume, mount, **container):
+    mounts = [{"name": "v", "mountPath": "/etc/web", **mount}] if mount is not None else []
+    pod = {"volumes": [{"name": "v", **volume}]}
+    return workload(replicas=0, pods=template(pod=pod, volumeMounts=mounts, **container))
+
+
+@pytest.mark.parametrize(
+    ("mount", "argument", "code"),
+    [
+        ({"subPath": "a"}, "run", 1),
+        ({}, "--config=/etc/web/a", 1),
+        ({}, "--config=/etc/web/ab", 0),
+        ({}, "test -f /etc/web/a", 0),
+    ],
+)
+def test_a_renamed_key_fails_if_its_file_is_still_named(mount, argument, code, judge):
+    web = mounting({"configMap": {"name": "settings"}}, mount, args=[argument])
+    result = judge([web, settings()], [web, obj("ConfigMap", "settings", data={"ab": "1"})])
+    assert result[:2] == (code, {"upgrade-removes-used-object": "error"} if code else {})
+
+
+def test_a_synced_secret_exists_only_while_its_volume_is_mounted(run):
+    spec = {"secretObjects": [{"secretName": "db", "data": [{"key": "a"}]}]}
+    source = obj("SecretProviderClass", "vault", "secrets-store.csi.x-k8s.io/v1", spec=spec)
+    csi = {
+        "driver": "secrets-store.csi.k8s.io",
+        "volumeAttributes": {"secretProviderClass": "vault"},
+    }
+    old, new = (
+        mounting({"csi": csi}, e, envFrom=[{"secretRef": {"name": "db"}}]) for e in ({}, None)
+    )
+    commit([source, old])
+    put([source, new])
+    code, text = run("--format=json")
+    assert code == 1
+    assert "SecretProviderClass default/vault is no longer mounted" in text
+
+
+@pytest.mark.parametrize(("where", "code"), [({}, 1), ({"targetNamespace": "default"}, 0)])
+def test_only_nearby_unread_input_excuses_a_redirected_reference(where, code, judge):
+    spec = {"sourceRef": {"kind": "OCIRepository", "name": "r"}, **where}
+    rest = [
+        obj("Kustomization", "private", "kustomize.toolkit.fluxcd.io/v1", spec=spec),
+        settings(),
+    ]
+    result = judge([*rest, idle(**READS)], [*rest, idle(**reading("options"))])
+    assert result[:2] == (code, {"missing-dependency": "error"} if code else {})
+
+
+def test_an_invalid_workload_is_neither_a_user_nor_simulated(judge):
+    code, found, change = judge([settings(), idle(**READS)], [idle(unknown=1)])
+    assert (code, found, change["simulated"]) == (2, {}, [])
+
+
+@pytest.mark.parametrize("is_default", [False, True])
+def test_a_class_that_nothing_uses_needs_no_simulation(is_default, judge):
+    added = obj("PriorityClass", "gold", "scheduling.k8s.io/v1", value=1, globalDefault=is_default)
+    assert bool(judge([idle()], [idle(), added])[2]["simulated"]) == is_default
+
+
+def test_the_summary_names_the_changed_objects_and_a_rename(run):
+    commit([settings(), idle(**READS)])
+    put([settings(meta={"name": "options"}), idle(**READS)])
+    assert run("--summary=summary.md")[0] == 1
+    text = Path("summary.md").read_text()
+    assert "seems to rename it to ConfigMap default/options" in text
+    assert "- Removed: ConfigMap default/settings\n" in text
+
+
+@needs_helm
+def test_a_repaired_chart_is_said_to_have_no_upgrade(judge):
+    broken = chart("web") | {"k8s/web/templates/all.yaml": "{{ end }}"}
+    assert judge(broken, chart("web", idle()))[2]["repaired"] == ["chart k8s/web"]

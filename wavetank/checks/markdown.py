@@ -12,6 +12,7 @@ from wavetank.checks.formats import ReportEntry, report_entries
 from wavetank.checks.locations import format_location
 from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import format_scope
+from wavetank.checks.severities import ROUTINE_NOTES
 from wavetank.invariants.plurals import format_count
 from wavetank.support.log_commands import escape_log_commands
 
@@ -34,8 +35,7 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
     for group in shown:
         lines += (*_format_group(group), "")
     for group in list(groups.values())[len(shown) :]:
-        names = name_some([each.about for each in group if each.about])
-        lines.append(f"- {_heading(group[0])}" + f": {_text(names)}" * bool(names))
+        lines.append(_format_briefly(group))
     lines += ["", "**Coverage**", ""][not lines[-1] :]
     lines += (f"- {label.capitalize()}: {_text(text)}" for label, text in _coverage(checked))
     return escape_log_commands("\n".join(lines))
@@ -58,16 +58,35 @@ def _heading(entry: ReportEntry) -> str:
     return f"{entry.weight.label.capitalize()}: {_text(headline)}"
 
 
+def _format_briefly(entries: Sequence[ReportEntry]) -> str:
+    """Return one line. A headline alone would state as a fact what a note only suspects."""
+    first, names = entries[0], name_some([each.about for each in entries if each.about])
+    if first.weight is not Severity.NOTE or not first.story:
+        return f"- {_heading(first)}" + f": {_text(names)}" * bool(names)
+    if routine := ROUTINE_NOTES.get(finding_type(first.name).id):
+        return f"- Note: {_text(names)} {routine.problem}"
+    return f"- Note: {_text(first.story[0])}" + f" (and {len(entries) - 1:,} more)" * (
+        len(entries) > 1
+    )
+
+
 def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
     yield f"**{_heading(entries[0])}** ({_code(finding_type(entries[0].name).id)})"
     yield ""
-    for each in entries[:MAX_PER_TYPE]:
+    shown = entries[:MAX_PER_TYPE]
+    fixes = [f"Fix{' (tried, and it works)' * e.is_verified}: {_text(e.fix)}" for e in shown]
+    is_shared = len(set(fixes)) == 1
+    for each, fix in zip(shown, fixes, strict=True):
         where = format_location(each.place, with_template=False) if each.place else "input"
-        story = "; ".join(line.rstrip(":") for line in each.story or each.lines[:1] if line)
+        lines = (each.story or each.lines[:1])[: None if each is shown[0] or not is_shared else 1]
+        story = "; ".join(line.rstrip(":") for line in lines if line)
         yield f"- {_code(where)}: {_text(story)}"
-        yield f"  - Fix{' (tried, and it works)' * each.is_verified}: {_text(each.fix)}"
+        if not is_shared:
+            yield f"  - {fix}"
     if rest := entries[MAX_PER_TYPE:]:
         yield f"- And {len(rest):,} more: {_text(name_some([each.about for each in rest]))}"
+    if is_shared:
+        yield from ("", fixes[0])
 
 
 def _coverage(checked: CheckResult) -> Iterator[tuple[str, str]]:
@@ -84,7 +103,12 @@ def _coverage(checked: CheckResult) -> Iterator[tuple[str, str]]:
 def _text(text: str) -> str:
     """Put each word that could be markup, a link or a mention into a code span."""
     words = (text if len(text) <= MAX_CHARS else f"{text[:MAX_CHARS]} ...").split()
-    return " ".join(word if _PLAIN_WORD.fullmatch(word) else _code(word) for word in words)
+    return " ".join(map(_word, words))
+
+
+def _word(word: str) -> str:
+    core = word.lstrip("(").rstrip("),;:") or word
+    return word if _PLAIN_WORD.fullmatch(word) else word.replace(core, _code(core), 1)
 
 
 def _code(text: str) -> str:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
+from wavetank.inventory.workloads import all_pod_sources
 from wavetank.manifests import Manifests
 from wavetank.manifests.resource import Resource
 from wavetank.model.same import once
@@ -52,10 +53,30 @@ def _certificate(source: Resource) -> Iterator[GeneratedSecret]:
     yield GeneratedSecret(source, source.get("spec.secretName", ""), frozenset(keys))
 
 
+def _provider_class(source: Resource) -> Iterator[GeneratedSecret]:
+    for each in source.items("spec.secretObjects"):
+        keys = frozenset(source.get(f"{item}.key", "") for item in source.items(f"{each}.data"))
+        yield GeneratedSecret(source, source.get(f"{each}.secretName", ""), keys)
+
+
+def is_unmounted(source: Resource, manifests: Manifests) -> bool:
+    """Return whether it is a SecretProviderClass that writes nothing, since no pod mounts it."""
+    return source.kind == "SecretProviderClass" and not any(
+        mount.get("name") == volume.get("name")
+        for each in all_pod_sources(manifests)
+        if each.namespace == source.namespace
+        for volume in each.spec.rest.get("volumes") or ()
+        if source.name in ((volume.get("csi") or {}).get("volumeAttributes") or {}).values()
+        for container in (*each.spec.init_containers, *each.spec.containers)
+        for mount in container.rest.get("volumeMounts") or ()
+    )
+
+
 SECRET_SOURCES: dict[str, Callable[[Resource], Iterator[GeneratedSecret]]] = {
     "ExternalSecret.external-secrets.io": _external_secret,
     "SealedSecret.bitnami.com": _sealed_secret,
     "Certificate.cert-manager.io": _certificate,
+    "SecretProviderClass.secrets-store.csi.x-k8s.io": _provider_class,
 }
 
 
@@ -67,7 +88,8 @@ def generated_secrets(manifests: Manifests) -> dict[str, list[GeneratedSecret]]:
     """
     found: dict[str, list[GeneratedSecret]] = {}
     for source in sorted(manifests.resources, key=lambda each: each.title):
-        if read := SECRET_SOURCES.get(source.qualified_kind):
+        read = SECRET_SOURCES.get(source.qualified_kind)
+        if read and not is_unmounted(source, manifests):
             with suppress(BadInput):
                 for each in read(source):
                     found.setdefault(f"Secret {source.namespace}/{each.name}", []).append(each)

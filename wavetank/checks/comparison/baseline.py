@@ -10,6 +10,7 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
 from wavetank.checks.locations import WORKLOAD_FIELDS, object_index
 from wavetank.checks.runner import CheckResult
+from wavetank.inventory.generated_secrets import generated_secrets, is_unmounted
 from wavetank.inventory.suppliers import THE_CLUSTER, declared_names, find_supplier
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
@@ -34,7 +35,7 @@ class Baseline:
 
     def __init__(self, base: CheckResult, new: Manifests, renamed: Mapping[str, str]) -> None:
         self._new, self._declared = new, declared_names(base.manifests)
-        self._words = dict(renamed)
+        self._words, self._generated = dict(renamed), generated_secrets(base.manifests)
         for old, name in renamed.items():
             for pair in zip(*(e.partition(" ")[2].split("/") for e in (old, name)), strict=False):
                 self._words.setdefault(*pair)
@@ -119,6 +120,9 @@ class Baseline:
             if finding.supplier and may_be_replaced(finding.missing, self._new, changed):
                 return finding
             story = f"{finding.about} needs {finding.missing}, which the change removes"
+            for source, *_ in self._generated.get(finding.missing, ()):
+                is_idle = is_unmounted(source, self._new)
+                story += f": {source.title} " + ("is no longer mounted" if is_idle else "wrote it")
             fix = "restore it, or change the reference"
             return evolve(finding, story=(story,), suggestion=fix, weight=Severity.WRONG)
         if finding.weight is not Severity.WARNING:
@@ -132,6 +136,31 @@ class Baseline:
         else:
             return evolve(finding, weight=Severity.WRONG)
         return evolve(finding, story=(*finding.story, why))
+
+    def redirected(
+        self, finding: ManifestFinding, replaced: Iterable[str], changed: Collection[str]
+    ) -> ManifestFinding:
+        """Raise a note on a missing object, if its name has ``replaced`` one that the input has.
+
+        It is an error if only unchanged input with an unknown namespace could supply the object.
+        """
+        prefix = re.sub(r"[^ /]*$", "", finding.missing)
+        known = self._declared & declared_names(self._new)
+        old = next((name for name in replaced if prefix + name in known), "")
+        if not old or finding.missing in self._missing | self._supplied:
+            return finding
+        near = tuple(e for e in self._new.unread if e.namespace or e.title in changed)
+        supplier = find_supplier(evolve(self._new, unread=near), finding.missing, finding.about)
+        if supplier not in ("", THE_CLUSTER):
+            return finding
+        story = f"{finding.about} now needs {finding.missing} instead of {old}; the input lacks it"
+        return evolve(
+            finding,
+            story=(story,),
+            suggestion=f"refer to {old} again, or add the object",
+            weight=Severity.WARNING if supplier else Severity.WRONG,
+            supplier=supplier,
+        )
 
 
 def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool:

@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Sequence
 
 from attrs import evolve
 
 from wavetank.checks.comparison.baseline import Baseline, may_be_replaced
+from wavetank.checks.comparison.mounted_files import check_mounted_files
 from wavetank.checks.comparison.pairing import Pair
 from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.fault_injection import restrict_hunt, run_hunt
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.formats import finding_of_counterexample
-from wavetank.checks.neighbourhood import Neighbourhoods, only
+from wavetank.checks.neighbourhood import neighbourhoods_of, only
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.rules.operations import TIMEOUT
 from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests
+from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.checks.upgrade.plan import Upgrade, entries_of, plan_between
 from wavetank.checks.upgrade.releases import is_same, plan_releases
 from wavetank.extensions import invariants_for
@@ -39,6 +42,8 @@ MAX_DEPENDENTS = 10
 
 LIMITING_KINDS = ("Node ", "Namespace ", "ResourceQuota ", "LimitRange ")
 """A change to one of these is simulated with all the workloads that it limits."""
+
+_DEFAULT_CLASS = re.compile(r'(is-default-class|globalDefault)": "?true')
 
 BASE_HUNTS = 3
 """The hunts in which the base must not violate an invariant, before the change is blamed."""
@@ -78,7 +83,8 @@ def judge_environment(
         new, options, upgrades=upgrades, focus=focus, is_known=baseline.has, operations=operations
     )
     workloads = (each.kind_and_key for each in all_pod_sources(head.manifests))
-    simulated = tuple(name for name in workloads if name in focus and not head.not_hunted)
+    read = focus & entries_of(versions[1]).keys()
+    simulated = tuple(name for name in workloads if name in read and not head.not_hunted)
     changed = {*pair.changed, *touched}
     found = [each for each in base.causes if each.is_a(TIMEOUT)]
     existing = []
@@ -86,7 +92,10 @@ def judge_environment(
         if (own := baseline.introduced(each, head.causes)) is None:
             existing.append(each)
         elif not (any(e.is_a(TIMEOUT) for e in found) and own.operation):  # the base may have it
-            found.append(_graded(own, baseline, new, changed))
+            found.append(_graded(own, baseline, pair, new, changed))
+    if pair.is_upgrade and not pair.is_routine:
+        lost = [each for each in check_mounted_files(old, new) if each.about not in touched]
+        found += restate_for_custom_kinds(lost, new)
     remaining = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
     is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)
     resolved = [each for each in base.causes if is_complete and not remaining.has(each)]
@@ -112,12 +121,24 @@ def judge_environment(
 
 
 def _graded(
-    finding: ManifestFinding, baseline: Baseline, new: Manifests, changed: Collection[str]
+    finding: ManifestFinding,
+    baseline: Baseline,
+    pair: Pair,
+    new: Manifests,
+    changed: Collection[str],
 ) -> ManifestFinding:
     if finding.is_a(types.REMOVED_IN_USE) and may_be_replaced(finding.about, new, changed):
         story = (*finding.story, "another part of the change may supply it")
         return evolve(finding, story=story, weight=Severity.WARNING)
-    return baseline.graded(finding, changed)
+    finding = baseline.graded(finding, changed)
+    gone = finding.about if finding.is_a(types.REMOVED_IN_USE) else finding.missing
+    if pair.is_upgrade and gone in pair.renamed:
+        story = (*finding.story, f"the change seems to rename it to {pair.renamed[gone]}")
+        return evolve(finding, story=story)
+    if finding.supplier and finding.type.is_blocking and finding.weight is Severity.NOTE:
+        replaced = pair.replaced_by(finding.about, re.split("[ /]", finding.missing)[-1])
+        return baseline.redirected(finding, replaced, changed)
+    return finding
 
 
 def _with_owners(manifests: Manifests, environment: Environment) -> Manifests:
@@ -128,7 +149,7 @@ def _with_owners(manifests: Manifests, environment: Environment) -> Manifests:
 
 
 def _with_unreadable(old: Manifests, new: Manifests) -> Manifests:
-    """Keep the old version of what can no longer be read, which is not deleted."""
+    """Keep the old version of what can no longer be read, and of the objects that it needs."""
     lost = {each.title for each in new.unread}
     lost -= {place.release for place in new.places}
     present = {*map(kind_and_key_of, new.objects), *(each.title for each in new.resources)}
@@ -136,7 +157,8 @@ def _with_unreadable(old: Manifests, new: Manifests) -> Manifests:
     def is_lost(name: str, place: SourceLocation) -> bool:
         return name not in present and bool(lost & {name, place.release, f"file {place.file}"})
 
-    kept = only(old, {name for name, each in entries_of(old).items() if is_lost(name, each.place)})
+    names = {name for name, each in entries_of(old).items() if is_lost(name, each.place)}
+    kept = only(old, names and neighbourhoods_of(old).around(names) - present)
     resources = (*new.resources, *(e for e in old.resources if is_lost(e.title, e.place)))
     objects, places = (*new.objects, *kept.objects), (*new.places, *kept.places)
     return in_canonical_order(evolve(new, objects=objects, places=places, resources=resources))
@@ -149,13 +171,28 @@ def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
     changed |= pair.changed | pair.orphans
     for name, sources in (*generated_secrets(old).items(), *generated_secrets(new).items()):
         changed.update(name for each in sources if each.source.title in pair.changed)
-    indexes, found = (Neighbourhoods(old), Neighbourhoods(new)), set(changed)
+    indexes, found = (neighbourhoods_of(old), neighbourhoods_of(new)), set(changed)
+    changed -= _unused_classes(pair)
     for index in indexes:
         found |= index.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})
         found.update(sorted(index.dependents(changed) - changed)[:MAX_DEPENDENTS])
     for index in (*indexes, *indexes):
         found = index.around(found)
     return found
+
+
+def _unused_classes(pair: Pair) -> set[str]:
+    """Return the changed classes that are not the default, and that no other object names."""
+    documents = (*pair.before.values(), *pair.after.values())
+    return {
+        name
+        for name in pair.changed
+        if name.startswith(("StorageClass ", "PriorityClass ", "RuntimeClass "))
+        if not any(
+            _DEFAULT_CLASS.search(e.text) if e.title == name else name.partition(" ")[2] in e.text
+            for e in documents
+        )
+    }
 
 
 def _unchanged(upgrade: Upgrade, old: Manifests) -> Upgrade:

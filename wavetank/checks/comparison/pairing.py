@@ -86,6 +86,13 @@ class Pair:
             for path, a, b in edits
         )
 
+    def replaced_by(self, name: str, value: str) -> list[str]:
+        """Return the old values of the object's fields that change to this value."""
+        if name not in self.before or name not in self.after or not self.is_upgrade:
+            return []
+        edits = differences("", self.before[name].item.plain(), self.after[name].item.plain())
+        return [old for _, old, new in edits if new == value and isinstance(old, str)]
+
     @cached_property
     def renamed(self) -> dict[str, str]:
         """The new kind and key of each object whose name or namespace has changed."""

@@ -134,12 +134,15 @@ def _objects_of(pair: Pair) -> ChangeScope:
         return {r.name for r in environment.releases if any(d.title in names for d in r.documents)}
 
     changed = releases(pair.new, pair.changed) | releases(pair.old, pair.removed)
+    empty = (each for each in pair.old.releases if not each.documents and pair.is_upgrade)
+    failed = {r.name for r in empty if any(e.obstacle is Obstacle.FAILED for e in r.unread)}
     return ChangeScope(
         "",
         added=tuple(sorted(pair.added)),
         edited=tuple(sorted(pair.changed - pair.added - pair.removed)),
         removed=tuple(sorted(pair.removed)),
         releases=tuple(sorted(changed)),
+        repaired=tuple(sorted(changed & failed)),
     )
 
 

@@ -22,6 +22,7 @@ class ChangeScope:
     - ``environments``: those that it affects, in which the static checks ran.
     - ``simulated``: the workloads that were simulated, because they change or depend on a change.
     - ``unmodelled``: its objects whose effects wavetank cannot simulate.
+    - ``repaired``: its releases that fail to render in the base, so that no upgrade is simulated.
     - ``without_effect``: its manifests and templates that yield the same objects as before, if any.
     - ``unread``: what it touches that could not be read. ``excluded``: the same, by choice.
     - ``untouched``: what could not be read either, but is the same in the base.
@@ -42,6 +43,7 @@ class ChangeScope:
     untouched: tuple[Unread, ...] = ()
     existing: tuple[ManifestFinding, ...] = ()
     resolved: tuple[ManifestFinding, ...] = ()
+    repaired: tuple[str, ...] = ()
 
     @property
     def why_empty(self) -> str:
@@ -67,10 +69,11 @@ class ChangeScope:
         """Yield a label and a statement for each part of a report."""
         yield "compared with", self.base
         objects = ("added", self.added), ("edited", self.edited), ("removed", self.removed)
-        if counts := ", ".join(f"{len(names):,} {verb}" for verb, names in objects if names):
-            yield "objects", f"{counts}, in {name_some(self.releases)}"
-            if self.environments:
-                yield "static checks", f"both versions of {name_some(self.environments)}"
+        if listed := [(verb, name_some(names)) for verb, names in objects if names]:
+            yield from listed
+            yield "releases", name_some(self.releases)
+            if places := ["the input" if each == "." else each for each in self.environments]:
+                yield "static checks", f"both versions of {name_some(places)}"
             workloads = format_count(len(self.simulated), "workload")
             what = (
                 f"the upgrade, with {workloads} ({name_some(self.simulated)})"
@@ -79,7 +82,9 @@ class ChangeScope:
             )
             yield "simulated", what
         invalid = [each for each in self.untouched if each.obstacle is Obstacle.INVALID]
+        unread = sorted(self.untouched, key=lambda each: each.obstacle is Obstacle.EXCLUDED)
         for label, names in (
+            ("checked as a first install, since the base does not render", self.repaired),
             ("changed, but its kind is not simulated", self.unmodelled),
             ("changed, but renders as before (with these values)", self.without_effect),
             ("changed, but excluded", [each.title for each in self.excluded]),
@@ -87,7 +92,7 @@ class ChangeScope:
                 "invalid, but not changed",
                 [f"{e.title} ({e.place.file}:{e.place.line})" for e in invalid],
             ),
-            ("not read, and not changed", [e.title for e in self.untouched if e not in invalid]),
+            ("not read, and not changed", [e.title for e in unread if e not in invalid]),
         ):
             if names:
                 yield label, name_some(names)

@@ -181,8 +181,9 @@ def explain_removal(upgrade: Upgrade, gone: Entry) -> tuple[str, str]:
     usual = "running pods continue, but a new or restarted pod cannot start"
     effect = _REMOVAL_EFFECTS.get(gone.obj.kind, usual)
     keep = f", or annotate it with {KEEP}: keep first" if upgrade.tool == "helm" else ""
+    tool = "Flux" if upgrade.release.startswith("Kustomization ") else upgrade.command
     return (
-        f"the new manifests lack it, so {upgrade.command} deletes it: {effect}",
+        f"the new manifests lack it, so {tool} deletes it: {effect}",
         f"keep the {gone.obj.kind} in the manifests, or remove the references to it{keep}",
     )
 
