@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, GatedCause
 from wavetank.model.api.feature_gates import gate_hint
 from wavetank.model.api.wire import Rest
 from wavetank.model.frozen_map import FrozenMap
@@ -23,7 +23,8 @@ def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     spec = obj.spec
     if spec.min_replicas < 1:
         hint = gate_hint("HPAScaleToZero") if spec.min_replicas == 0 else ""
-        yield Cause("spec.minReplicas", INVALID, f"must be greater than or equal to 1{hint}")
+        cause = GatedCause if hint else Cause
+        yield cause("spec.minReplicas", INVALID, f"must be greater than or equal to 1{hint}")
     if spec.max_replicas < 1:
         yield Cause("spec.maxReplicas", INVALID, "must be greater than 0")
     if spec.max_replicas < spec.min_replicas:

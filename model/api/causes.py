@@ -33,6 +33,11 @@ class Cause:
     message: str
 
 
+@frozen
+class GatedCause(Cause):
+    """An error that a cluster with other feature gates does not report."""
+
+
 def join(path: str, key: str) -> str:
     """Return the path of the field ``key`` of the object at ``path``."""
     return f"{path}.{key}" if path else key

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from wavetank.model.api.affinity import Affinity, PodAffinityTerm
-from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause, GatedCause
 from wavetank.model.api.feature_gates import gate_hint
 from wavetank.model.api.label_validation import (
     is_supported,
@@ -42,7 +42,9 @@ def toleration_is_good(toleration: Toleration, path: str) -> Causes:
         what = f"expected Equal or Exists, found {toleration.operator!r}"
         if toleration.operator in ("Lt", "Gt"):
             what += gate_hint("TaintTolerationComparisonOperators")
-        yield Cause(f"{path}.operator", NOT_SUPPORTED, what)
+            yield GatedCause(f"{path}.operator", NOT_SUPPORTED, what)
+        else:
+            yield Cause(f"{path}.operator", NOT_SUPPORTED, what)
     elif (why := not_a_label_value(toleration.value)) is not None:
         yield Cause(f"{path}.operator", INVALID, f"{toleration.value!r}: {why}")
     if toleration.effect:

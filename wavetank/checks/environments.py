@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Sequence
+from itertools import compress
 
 from attrs import evolve
 
@@ -18,6 +19,8 @@ from wavetank.checks.upgrade.plan import plan_upgrade, with_surroundings
 from wavetank.checks.upgrade.releases import plan_releases
 from wavetank.extensions import loaded_extensions
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import facts_of
+from wavetank.inventory.installation import node_port_conflicts
 from wavetank.inventory.kinds import describe_unchecked_input
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
@@ -39,7 +42,7 @@ def prepare(environment: Environment) -> Manifests:
     manifests = environment.manifests()
     while True:
         try:
-            return in_canonical_order(with_stand_ins(manifests))
+            return _without_port_conflicts(in_canonical_order(with_stand_ins(manifests)))
         except LocatedError as error:
             at = error.place.file, error.place.document, error.place.release
             resources = manifests.resources
@@ -52,6 +55,23 @@ def prepare(environment: Environment) -> Manifests:
             kept = tuple(each for each in resources if each is not bad)
             unread = (*manifests.unread, environment.judge(found))
             manifests = evolve(manifests, resources=kept, unread=unread)
+
+
+def _without_port_conflicts(manifests: Manifests) -> Manifests:
+    """List a Service whose node port is taken as invalid, so that the rest is still checked."""
+    invalid = {}
+    for obj, error in node_port_conflicts(manifests):
+        title, found = kind_and_key_of(obj), Unread.of_error("", error, obj)
+        invalid[title] = evolve(
+            found, title=title, namespace=obj.metadata.namespace, is_invalid=True
+        )
+    kept = [kind_and_key_of(obj) not in invalid for obj in manifests.objects]
+    return evolve(
+        manifests,
+        objects=tuple(compress(manifests.objects, kept)),
+        places=tuple(compress(manifests.places, kept)),
+        unread=(*manifests.unread, *invalid.values()),
+    )
 
 
 def check_environments(
@@ -97,7 +117,7 @@ def _check_each(
     for number, (name, manifests) in enumerate(prepared):
         own, focus, result = options, None, options.empty_result()
         if len(prepared) > 1:
-            renderer.on_progress(f"checking {name} ({number + 1} of {len(prepared)})")
+            renderer.on_environment(f"checking {name} ({number + 1} of {len(prepared)})")
             focus = None if options.is_custom else _not_yet_simulated(manifests, simulated)
             if (seconds := options.limit.seconds) is not None:  # an equal share of the rest
                 share = (options.ends - time.monotonic()) / (len(prepared) - number)
@@ -121,7 +141,9 @@ def _check_each(
 def _undecided_if_empty(checked: CheckResult) -> CheckResult:
     manifests = checked.manifests
     is_operated = not loaded_extensions() and any(map(find_pod_field, manifests.resources))
-    if checked.workloads or checked.is_undecided or not (manifests.unread or is_operated):
+    has_idle_hooks = any(facts_of(line).about for line in manifests.passed_over)
+    has_gaps = manifests.unread or is_operated or has_idle_hooks
+    if checked.workloads or checked.is_undecided or not has_gaps:
         return checked
     return evolve(checked, not_hunted="no workload was checked: what was read contains none")
 

@@ -36,8 +36,8 @@ from wavetank.checks.scope import encode_scope
 from wavetank.checks.upgrade.plan import TOOLS
 from wavetank.cli.check_report import (
     SEPARATELY_SIMULATED_KINDS,
+    CheckProgress,
     SavedTraces,
-    check_progress,
     format_summary,
     print_report,
 )
@@ -62,7 +62,7 @@ from wavetank.cli.options import (
 )
 from wavetank.cli.repository_options import add_repository_options, read_options_of
 from wavetank.cli.streams import as_plain_text
-from wavetank.cli.terminal import is_verbose, print_line
+from wavetank.cli.terminal import is_verbose, logged_status, print_line
 from wavetank.extensions import load_extensions
 from wavetank.hunts.budget import Budget
 from wavetank.invariants.plurals import format_count
@@ -210,14 +210,15 @@ def run(options: argparse.Namespace) -> int:
     _write_summary(options.summary, "### wavetank: the check did not finish; see its log")
     budget = budget_of(options, None)
     namespace = options.namespace or settings.namespace
-    with default_namespace(namespace), check_progress() as (announce, report):
-        renderer = Renderer(read_options_of(options, settings.reading), announce)
+    with default_namespace(namespace), logged_status("check: reading") as show:
+        progress = CheckProgress(show)
+        renderer = Renderer(read_options_of(options, settings.reading), show, progress.enter)
         checked = check(
             options.paths,
             budget=None if budget == Budget() else budget,
             seed=options.seed,
             conditions=conditions,
-            on_progress=report,
+            on_progress=progress.report,
             jobs=options.jobs or _default_jobs(),
             all_traces=options.save_all or html is not None,
             upgrade_from=options.upgrade_from,

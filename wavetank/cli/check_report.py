@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from pathlib import Path
 
-from wavetank.checks.config_file import CONFIG_NAME
+from attrs import define
+
+from wavetank.checks.comparison.scope import name_some
 from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
 from wavetank.checks.formats import finding_of_counterexample
 from wavetank.checks.locations import ObjectIndex, format_location, object_index
@@ -16,7 +17,7 @@ from wavetank.checks.runner import SECONDS_PER_POD, CheckResult
 from wavetank.checks.scope import count_unread, format_scope
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.options import format_skipped
-from wavetank.cli.terminal import is_verbose, logged_status, print_line, print_result, wrap_line
+from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
 from wavetank.hunts.hunt import HuntProgress
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
@@ -51,22 +52,23 @@ REPLAY_PREFIX = "replay it: "
 SavedTraces = Mapping[Trace, Path | None]
 
 
-@contextmanager
-def check_progress() -> Iterator[tuple[Callable[[str], None], Callable[[HuntProgress], None]]]:
-    """Yield functions that show a stage, which a log gets too, and the progress within it."""
-    stage = "check"
-    with logged_status("check: reading") as show:
+@define
+class CheckProgress:
+    """Shows the progress of a check. A log gets it only if there are several environments."""
 
-        def announce(text: str) -> None:
-            nonlocal stage
-            stage = text if text.startswith("checking") else "check"
-            show(text)
+    show: Callable[[str], None]
+    environment: str = ""
 
-        def report(now: HuntProgress) -> None:
-            if sys.stderr.isatty() or stage != "check":
-                show(f"{stage}: {now.doing}" + f", {now.steps:,} steps" * bool(now.steps))
+    def enter(self, environment: str) -> None:
+        """Show that the check of an environment begins."""
+        self.environment = environment
+        self.show(environment)
 
-        yield announce, report
+    def report(self, now: HuntProgress) -> None:
+        """Show the progress within it."""
+        if sys.stderr.isatty() or self.environment:
+            steps = f", {now.steps:,} steps" * bool(now.steps)
+            self.show(f"{self.environment or 'check'}: {now.doing}{steps}")
 
 
 def print_report(checked: CheckResult, saved: SavedTraces) -> None:
@@ -197,10 +199,10 @@ def _format_unread(checked: CheckResult) -> Iterator[str]:
 def _format_scope(checked: CheckResult) -> Iterator[str]:
     """Yield what was not checked and, with ``--verbose``, what was assumed and simulated."""
     manifests, days = checked.manifests, checked.days
+    if len(names := checked.environments) > 1 and (is_verbose() or not checked.change):
+        yield f"checked separately: {', '.join(names) if is_verbose() else name_some(names)}"
     if is_verbose():
         yield from format_skipped(manifests, SEPARATELY_SIMULATED_KINDS)
-        if len(checked.environments) > 1:
-            yield f"checked separately: {', '.join(checked.environments)}"
         if checked.made_up and days.is_at_rest:
             yield describe_generated_nodes(checked.config.nodes)
         if not checked.not_hunted:
@@ -208,11 +210,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     else:
         if checked.is_undecided and manifests.skipped and not manifests.unread:
             yield format_skipped(manifests)[0]
-        lines = [
-            f"skipped: {line}"
-            for line in manifests.passed_over
-            if not facts_of(line).about and f"{CONFIG_NAME}: " not in line
-        ]
+        lines = [f"skipped: {line}" for line in manifests.passed_over if not facts_of(line).about]
         if len(lines) > MAX_PRINTED_UNREAD:
             lines = [f"{len(lines):,} files are not manifests; --verbose lists them"]
         yield from lines

@@ -6,6 +6,7 @@ controller recreates are left to that controller.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from attrs import evolve
@@ -20,6 +21,7 @@ from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.support.errors import BadInput
 from wavetank.support.secret_annotations import REDACTED, is_public_annotation
 
 CLUSTER_MANAGED_KINDS = (
@@ -41,7 +43,8 @@ def as_installed(manifests: Manifests) -> Manifests:
     An operator's workloads lose their owner, because no operator runs here. Raises ``BadInput`` for
     Services that use the same node port.
     """
-    _check_node_ports(manifests)
+    for _, error in node_port_conflicts(manifests):
+        raise error
     present = set(map(kind_and_key_of, manifests.objects))
     objects: list[Any] = []
     places, passed_over = [], list(manifests.passed_over)
@@ -99,7 +102,8 @@ def _adapt_to_new_cluster(obj: Any, present: set[str], number: int) -> Any:
     return obj
 
 
-def _check_node_ports(manifests: Manifests) -> None:
+def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
+    """Yield each Service that is rejected because an earlier one has its node port."""
     taken: dict[int, Any] = {}
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
         for port in encode_object(obj)["spec"].get("ports") or () if obj.kind == "Service" else ():
@@ -109,7 +113,8 @@ def _check_node_ports(manifests: Manifests) -> None:
                     f"nodePort {number} is already allocated to {kind_and_key_of(taken[number])}; "
                     "choose a free port"
                 )
-                raise evolve(place, path="spec.ports").error(why)
+                yield obj, evolve(place, path="spec.ports").error(why)
+                break
 
 
 def _is_finished(obj: Any) -> bool:

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
-from wavetank.model.api.causes import Cause
+from wavetank.model.api.causes import Cause, GatedCause
 from wavetank.model.api.feature_gates import (
     ON_IN_MODEL,
     disabled_gates,
@@ -61,7 +61,7 @@ def disabled_fields(data: Any, struct: str) -> Iterator[Cause]:
     for path, gate in gated_fields(data, struct, _current.get().disabled):
         cause = gate_cause(path, gate)
         fix = f"remove the field, or pass --feature-gates {gate}=true if your cluster has it on"
-        yield Cause(path, cause.reason, f"{cause.message}; {fix}")
+        yield GatedCause(path, cause.reason, f"{cause.message}; {fix}")
 
 
 def assumed_fields(data: Any, struct: str) -> Iterator[tuple[str, str]]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator
+from enum import Enum, auto
 from pathlib import Path
 from typing import Any, Self
 
@@ -76,11 +77,21 @@ class SourceLocation:
         return f"{where}{path}{_printable(message, 600)}"
 
 
+class Defect(Enum):
+    """The types of bad input that a reader of repositories treats differently."""
+
+    SYNTAX = auto()
+    UNKNOWN_FIELD = auto()
+    FEATURE_GATE = auto()
+    OTHER = auto()
+
+
 class LocatedError(BadInput):
     """Bad input at a known ``place``. ``problem`` is the message without that location."""
 
-    def __init__(self, place: SourceLocation, problem: str) -> None:
+    def __init__(self, place: SourceLocation, problem: str, defect: Defect = Defect.OTHER) -> None:
         super().__init__(place.describe(problem))
+        self.defect = defect
         self.place, self.problem = place, _printable(problem, 600)
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -92,13 +103,14 @@ class ReaderWarning:
     """Something in a manifest that kubectl accepts, but that its author is unlikely to have meant.
 
     ``id`` is stable: duplicate-key, merge-overrides-key, boolean-key, pattern-not-understood or
-    feature-gate-assumed.
+    feature-gate-assumed. ``without_lines`` is the message for text that the user never sees.
     """
 
     id: str
     place: SourceLocation
     message: str
     fix: str = ""
+    without_lines: str = field(default="", kw_only=True, eq=False)
 
     def __str__(self) -> str:
         return self.place.describe("; ".join(filter(None, (self.message, self.fix))))
@@ -202,7 +214,7 @@ def parse_documents(
 
 
 def _syntax_error(file: str, line: int, problem: str) -> BadInput:
-    error = LocatedError(SourceLocation(file, 1, line), problem)
+    error = LocatedError(SourceLocation(file, 1, line), problem, Defect.SYNTAX)
     error.args = (f"{file}: line {line}: {problem}",)
     return error
 
@@ -217,9 +229,11 @@ def _check_separators(text: str, file: str, first_line: int) -> str:
         raise _too_many_documents(file)
     if found := _TEXT_AFTER_SEPARATOR.search("\n" + text):
         line = first_line + text.count("\n", 0, found.start())
-        raise BadInput(
-            f"{file}: line {line}: invalid YAML document separator; kubectl accepts only a "
-            "comment after ---, so start a new line"
+        raise _syntax_error(
+            file,
+            line,
+            "invalid YAML document separator; kubectl accepts only a "
+            "comment after ---, so start a new line",
         )
     return _LATER_BOM.sub(r"\1", text) if "\ufeff" in text else text
 
@@ -249,8 +263,12 @@ class _Parser:
     def _error(self, line: int, message: str) -> BadInput:
         return SourceLocation(self.file, self.number, line).error(message)
 
-    def _warn(self, id: str, line: int, message: str, fix: str) -> None:
-        self.warn(ReaderWarning(id, SourceLocation(self.file, self.number, line), message, fix))
+    def _warn(self, id: str, line: int, message: str, fix: str, earlier: int = 0) -> None:
+        """``earlier`` is the line of the field that the message ends with."""
+        place, short = SourceLocation(self.file, self.number, line), message
+        if earlier:
+            message, short = f"{message} on line {earlier}", f"{message} before it"
+        self.warn(ReaderWarning(id, place, message, fix, without_lines=short))
 
     def _check_depth(self, line: int, depth: int) -> None:
         if depth > MAX_DEPTH:
@@ -259,8 +277,8 @@ class _Parser:
     def _note_key(self, lines: dict[str, int], key: str, line: int) -> None:
         """Record the line of a mapping's key in ``lines``, and warn if it is already there."""
         if key in lines:
-            message = f"duplicate field {key!r} replaces the one on line {lines[key]}"
-            self._warn("duplicate-key", line, message, "remove one of the two fields")
+            message = f"duplicate field {key!r} replaces the one"
+            self._warn("duplicate-key", line, message, "remove one of the two fields", lines[key])
         lines[key] = line
 
 
@@ -340,7 +358,7 @@ class _YamlParser(_Parser):
             found = yaml.reader.Reader.NON_PRINTABLE.search(text)
             line = self.line + text.count("\n", 0, found.start() if found else 0)
             problem = "control characters are not allowed; write them as escapes in double quotes"
-            raise BadInput(f"{self.file}: line {line}: invalid YAML: {problem}") from None
+            raise _syntax_error(self.file, line, f"invalid YAML: {problem}") from None
 
     def _value(self, event: Any, depth: int) -> Located:
         line = self.line + event.start_mark.line
@@ -359,10 +377,11 @@ class _YamlParser(_Parser):
 
     def _alias(self, name: str, line: int, depth: int) -> Located:
         if name not in self.anchors:
-            raise self._error(
-                line,
+            raise LocatedError(
+                SourceLocation(self.file, self.number, line),
                 "invalid YAML: undefined alias; define its anchor earlier in this document, or "
                 "quote a value that starts with *",
+                Defect.SYNTAX,
             )
         anchored = self.anchors[name]
         if anchored is None:
@@ -440,8 +459,8 @@ class _YamlParser(_Parser):
                 merged.setdefault(name, item)
         for name, item in merged.items():
             if name in lines and fields[name].plain() != item.plain():
-                message = f"<< replaces the field {name!r} on line {lines[name]}"
-                self._warn("merge-overrides-key", line, message, "put << first")
+                message = f"<< replaces the field {name!r}"
+                self._warn("merge-overrides-key", line, message, "put << first", lines[name])
         fields.update(merged)
 
 

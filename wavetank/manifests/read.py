@@ -24,7 +24,9 @@ from wavetank.manifests.files import read_texts, render_hint
 from wavetank.manifests.gated_fields import assumed_fields, disabled_fields, gates_turned_off
 from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
+    Defect,
     Located,
+    LocatedError,
     ReaderWarning,
     SourceLocation,
     parse_documents,
@@ -32,7 +34,7 @@ from wavetank.manifests.located_yaml import (
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.model.api.causes import INVALID, UNKNOWN, Cause
+from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, GatedCause
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.conversion import to_kept
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -465,7 +467,10 @@ def _explained(cause: Cause, data: Any, struct: str | None) -> Cause:
 def _located_error(cause: Cause, item: Located, place: SourceLocation) -> BadInput:
     """Return a ``BadInput`` for a validation error, with the line of the offending field."""
     at = evolve(place, path=cause.field, line=item.line_of(cause.field))
-    return at.error(cause.message)
+    defect = Defect.UNKNOWN_FIELD if cause.reason == UNKNOWN else Defect.OTHER
+    return LocatedError(
+        at, cause.message, Defect.FEATURE_GATE if isinstance(cause, GatedCause) else defect
+    )
 
 
 def check_unique_names(objects: Sequence[Any], places: Sequence[SourceLocation]) -> None:

@@ -7,7 +7,7 @@ from enum import Enum
 from attrs import evolve, field, frozen
 
 from wavetank.manifests.documents import Document, digest_of
-from wavetank.manifests.located_yaml import LocatedError, SourceLocation
+from wavetank.manifests.located_yaml import Defect, LocatedError, SourceLocation
 from wavetank.support.errors import BadInput
 
 
@@ -37,7 +37,7 @@ class Unread:
     - ``namespace``: where it installs its objects, or "" if that is unknown.
     - ``is_invalid``: it holds no other object than its title names, as an invalid document does.
     - ``digest``: changes whenever its definition does.
-    - ``message``: for bad input, the whole error message.
+    - ``message``, ``defect``: for bad input, the whole error message and its type.
     """
 
     title: str
@@ -49,6 +49,7 @@ class Unread:
     digest: str = ""
     obstacle: Obstacle = field(default=Obstacle.UNAVAILABLE, kw_only=True)
     message: str = field(default="", kw_only=True)
+    defect: Defect = field(default=Defect.OTHER, kw_only=True)
 
     @classmethod
     def of_error(cls, file: str, error: BadInput, content: object = "") -> Unread:
@@ -57,7 +58,8 @@ class Unread:
         if isinstance(error, LocatedError):
             place, reason = error.place, ": ".join(filter(None, (error.place.path, error.problem)))
         found = cls(f"file {file}", reason, place, digest=digest_of(content or reason))
-        return evolve(found, obstacle=Obstacle.INVALID, message=str(error))
+        defect = error.defect if isinstance(error, LocatedError) else Defect.OTHER
+        return evolve(found, obstacle=Obstacle.INVALID, message=str(error), defect=defect)
 
     @classmethod
     def of_invalid(cls, document: Document, error: BadInput) -> Unread:

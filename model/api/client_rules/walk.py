@@ -14,6 +14,7 @@ from wavetank.model.api.causes import (
     REQUIRED,
     TOO_LONG,
     Cause,
+    GatedCause,
     join,
     words,
 )
@@ -27,7 +28,6 @@ from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema.openapi import struct, struct_of
 from wavetank.model.api.struct_rules import MISSING
 from wavetank.model.api.wire import Json, Rest, freeze
-from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 Causes = Iterator[Cause]
@@ -76,7 +76,9 @@ def _walk(value: Json, type: str, path: str, disabled: frozenset[str]) -> Causes
             yield from _entry(value, entry, path)
         elif (gate[1:] in disabled) == (gate[0] == "-"):
             note = f" (the feature gate {gate[1:]} is {'off' if gate[0] == '-' else 'on'})"
-            yield from (evolve(c, message=c.message + note) for c in _entry(value, entry, path))
+            yield from (
+                GatedCause(c.field, c.reason, c.message + note) for c in _entry(value, entry, path)
+            )
     if type in RULES:
         yield from RULES[type](value, path)
     fields = struct(type)

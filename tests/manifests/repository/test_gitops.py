@@ -62,6 +62,7 @@ def test_substitution_has_the_string_functions_of_the_shell():
     ("spec", "size"),
     [
         ("", 3),
+        ("valuesFrom: [{kind: ConfigMap, name: settings, valuesKey: b, optional: true}]", 3),
         ("valuesFrom: [{kind: ConfigMap, name: settings}]", 4),
         ("valuesFrom: [{kind: ConfigMap, name: settings}], values: {replicas: 5}", 5),
         ("valuesFrom: [{kind: ConfigMap, name: settings, valuesKey: a, targetPath: replicas}]", 6),
@@ -151,3 +152,38 @@ def test_application_sets(helm, generator, name, expected):
 def test_what_cannot_be_followed_is_skipped(kind, spec):
     found = unread(read({"app.yaml": custom(kind, spec)}))
     assert found[f"{kind} ops/web"] in ("failed", "unavailable")
+
+
+def test_values_files_replace_the_defaults_of_a_chart(helm):
+    spec = f"chart: {{spec: {{chart: chart, {OWN_SOURCE}, valuesFiles: [v.yaml]}}}}"
+    files = {"release.yaml": custom("HelmRelease", spec), "v.yaml": "other: 1"}
+    found = read(chart(replicas=".Values.replicas | default 7") | files)
+    assert replicas(found) == [{"ops/web-chart": 7}]
+
+
+def test_a_flux_image_keeps_the_name_that_the_kustomization_sets(kustomize):
+    files = BASE | {"sync.yaml": sync("base", "images: [{name: shop, newTag: '2'}]")}
+    files["base/kustomization.yaml"] += "\nimages: [{name: shop, newName: mirror/shop}]"
+    assert '"mirror/shop:2"' in read(files).environments[0].documents[0].text
+
+
+@pytest.mark.parametrize(("text", "fails"), [("${a.b}", True), ("$${a.b} ${1} ${a:=b.c}", False)])
+def test_an_expression_that_flux_rejects(kustomize, text, fails):
+    files = {"apps/a.yaml": data("ConfigMap", f"data: {{a: '{text}'}}")}
+    found = read(files | {"sync.yaml": sync("apps", "postBuild: {substituteStrategy: Always}")})
+    assert list(unread(found).values()) == ["failed"] * fails
+
+
+@pytest.mark.parametrize(
+    ("options", "size"),
+    [
+        ("directory: {recurse: false}", 2),
+        ("helm: {valueFiles: [/v/$ARGOCD_APP_NAME.yaml]}", 4),
+        ("helm: {valueFiles: [/v/*.yaml]}", 4),
+        ("helm: {valueFiles: [/v/web.yaml, /v/*.yaml]}", 3),
+    ],
+)
+def test_the_values_of_an_application(helm, options, size):
+    files = chart() | {"v/all.yaml": "replicas: 3", "v/web.yaml": "replicas: 4"}
+    found = read(files | {"app.yaml": custom("Application", source("chart", options))})
+    assert replicas(found) == [{"web/web-chart": size}] and not unread(found)

@@ -1,13 +1,23 @@
 """``check`` says what it read, and does not pass on what it did not."""
 
 import json
+import subprocess
 from pathlib import Path
 from xml.etree import ElementTree as Xml
 
 import pytest
 
 from tests.checks.pairs import budget, shop
-from tests.manifests.repository.layouts import custom, data, read, replicas, unread, write
+from tests.manifests.repository.layouts import (
+    URL,
+    chart,
+    custom,
+    data,
+    read,
+    replicas,
+    unread,
+    write,
+)
 from wavetank.cli import main
 
 REMOTE = custom("HelmRelease", "chart: {spec: {chart: db, sourceRef: {kind: HelmRepository}}}")
@@ -114,3 +124,84 @@ def test_an_alternative_supplies_nothing():
     second = found.environments[1].manifests()
     assert second.unread_source("Secret", "ops", "shared")
     assert not second.unread_source("Secret", "ops", "own")
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"a/kustomization.yaml": "resources: [../b]", "b/kustomization.yaml": "resources: [../a]"},
+        {"a.yaml": data("App", "spec: {}").replace("v1", "kappctrl.k14s.io/v1alpha1")},
+        {"a.yaml": REMOTE.replace("toolkit", "tolkit")},
+        {"a.yaml": REMOTE.replace("name: web", "name: web, uid: a")},
+        {"a.yaml": shop().replace("kind", "Kind").replace("apiVersion", "apiversion")},
+        {"a.yaml": custom("Application", f"source: {{repoURL: '{URL}', path: b}}"), "b/b.cue": "a"},
+    ],
+    ids=["cycle", "kapp", "misspelt group", "copied uid", "wrong case", "discovered plugin"],
+)
+def test_nothing_is_dropped_in_silence(kustomize, files):
+    assert set(unread(read(files)).values()) - {"excluded"}
+
+
+def test_a_manifest_may_be_named_like_values(helm):
+    found = read(chart() | {"chart/values-api.yaml": shop()})
+    assert replicas(found) == [{"default/chart-chart": 2}, {"default/shop": 2}]
+
+
+def test_a_chart_is_checked_if_only_a_config_map_takes_its_values(helm, kustomize):
+    files = {
+        "chart/values-prod.yaml": "replicas: 3",
+        "a/Kustomization": "configMapGenerator: [{name: a, files: [../chart/values-prod.yaml]}]",
+        "app.yaml": custom("Application", f"source: {{repoURL: '{URL}', path: a}}"),
+    }
+    assert replicas(read(chart() | files)) == [{"default/chart-chart": 2}]
+
+
+def test_a_plain_tree_is_one_input_unless_it_is_the_whole_project():
+    files = {"k8s/shop.yaml": shop(), "k8s/tests/budget.yaml": budget("minAvailable: 2")}
+    assert [len(read(files, path).environments) for path in ("k8s", ".")] == [1, 2]
+
+
+def test_a_test_hook_alone_does_not_pass(check):
+    hook = shop().replace("name: shop", "name: shop, annotations: {helm.sh/hook: test}")
+    assert check({"hook.yaml": hook})[0] == 3
+
+
+def test_a_taken_node_port_does_not_end_the_check(check):
+    spec = "spec: {type: NodePort, ports: [{port: 80, nodePort: 30000}]}"
+    services = "".join(data("Service", spec, name) for name in "abc")
+    code, out, err = check({"a.yaml": services + shop("paused: true")})
+    assert code == 2 and err.count("already allocated") == 2 and "[deployment-paused]" in out
+
+
+@pytest.mark.parametrize(
+    ("field", "status"),
+    [
+        ("tolerations: [{key: a, operator: Gt, value: '1'}]", "failed"),
+        ("dnsPolicy: feature gate", "invalid"),
+    ],
+)
+def test_only_a_feature_gate_excuses_a_deployed_object(field, status):
+    text = shop().replace("terminationGracePeriodSeconds: 5", field)
+    application = custom("Application", f"source: {{repoURL: '{URL}', path: k8s}}")
+    assert unread(read({"k8s/a.yaml": text, "a.yaml": application})) == {
+        "Deployment default/shop": status
+    }
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        ("db.yaml", "size: v-1"),
+        (
+            "a.yaml",
+            custom("Application", f"source: {{repoURL: '{URL}', path: k8s, targetRevision: v-1}}"),
+        ),
+    ],
+    ids=["values of a Helmfile", "pinned revision"],
+)
+def test_a_change_to_what_unread_input_depends_on(check, file, text):
+    write({"k8s/shop.yaml": shop(), "helmfile.yaml": "releases: [{values: [db.yaml]}]", file: text})
+    for command in ("init -q", "add .", "-c user.name=a -c user.email=a@b commit -qm base"):
+        subprocess.run(["git", *command.split()], check=True)
+    assert check({"other.yaml": "a: 1"}, "--base=HEAD")[0] == 0
+    assert check({file: text.replace("v-1", "v-2")}, "--base=HEAD")[0] == 3

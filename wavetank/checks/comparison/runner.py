@@ -15,6 +15,7 @@ from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.comparison.unread import (
     is_touched,
     judge_touched,
+    moved_revisions,
     removed_unread,
     without_history,
 )
@@ -103,7 +104,7 @@ class _Comparison:
         if not (pair.changed or pair.orphans) or not pair.new.releases:
             yield self._unread(pair, Repository((pair.old,)).unread, Repository((pair.new,)).unread)
             return
-        self.renderer.on_progress(f"checking the change to {pair.new.name}")
+        self.renderer.on_environment(f"checking the change to {pair.new.name}")
         old, new = prepare(pair.old), prepare(pair.new)
         yield (unread := self._unread(pair, old.unread, new.unread))
         touched = {each.title for each in (*unread.unread, *unread.excluded)}
@@ -115,7 +116,7 @@ class _Comparison:
         versions = self.versions
         loose = [each for each in versions.old.unread if not each.place.release]
         before = [*(old if pair.is_upgrade else ()), *loose]
-        touched, untouched = list(removed_unread(pair, versions.new)), []
+        touched, untouched = [*removed_unread(pair, versions.new), *moved_revisions(pair)], []
         for each in (each for each in new if not versions.is_deferred(each)):
             if is_touched(each, before, self.revision):
                 touched.append(judge_touched(each, before, pair))

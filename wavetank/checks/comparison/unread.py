@@ -58,6 +58,13 @@ def removed_unread(pair: Pair, new: Repository) -> Iterator[Unread]:
                 yield evolve(each, reason=f"the change removes it, and {each.reason}")
 
 
+def moved_revisions(pair: Pair) -> Iterator[Unread]:
+    """Yield the releases that the change points at another revision of this repository."""
+    before = {each.name: {pin.digest for pin in each.pinned} for each in pair.old.releases}
+    for release in (each for each in pair.new.releases if pair.is_upgrade and each.name in before):
+        yield from (pin for pin in release.pinned if pin.digest not in before[release.name])
+
+
 def without_history(paths: Sequence[str], new: Repository, revision: Revision) -> Iterator[Unread]:
     """Yield the input of which Git has no old version: ignored files, and moved submodules."""
     documents = (d for each in new.environments for r in each.releases for d in r.documents)

@@ -4,22 +4,27 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from fnmatch import fnmatchcase
+from functools import partial
 from typing import Any
 
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.repository.contents import RENDER_FIX
 from wavetank.manifests.repository.helm import as_file, pull_chart, render_chart
-from wavetank.manifests.repository.kustomize import Build, kustomization_in
+from wavetank.manifests.repository.kustomize import FILE_NAMES, Build, kustomization_in
 from wavetank.manifests.repository.plain_files import read_file
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.sources import KnownObjects, checkout_of, directory_in
-from wavetank.manifests.repository.workspace import Draft, expand_braces, merge_values
+from wavetank.manifests.repository.workspace import Draft, expand_braces, matches_glob, merge_values
 from wavetank.manifests.unread import Obstacle
 
 IN_CLUSTER = {"name": "in-cluster", "server": "https://kubernetes.default.svc"}
+
+_TOOLS = ("kustomize", "helm", "directory")
+_GLOB = re.compile(r"[*?[]")
+_PLUGIN_INPUT = (".cue", ".k", ".pkl", ".nix", ".gotmpl")
 
 
 def render_application(draft: Draft, owner: Document, _known: KnownObjects) -> None:
@@ -62,35 +67,70 @@ def _render_source(draft: Draft, owner: Document, source: Document) -> list[Docu
             draft.take(path)
         draft.require_included(folder)
         raise NotRendered("it needs an Argo CD plugin", RENDER_FIX, Obstacle.UNAVAILABLE)
-    if not source.get("directory", {}):
-        is_chart = space.tree.is_file(f"{folder}/Chart.yaml")
-        if kustomization_in(space, folder) and not (is_chart and source.get("helm", {})):
-            return Build(draft, folder, _kustomize_edits(source.part("kustomize"))).run()
-        if is_chart:
-            return _render_helm(draft, owner, source, root, folder)
+    # Argo CD drops options that are all empty or false, and then goes by the files.
+    tool = next((each for each in _TOOLS if any(source.get(each, {}).values())), "")
+    if tool == "kustomize" or (not tool and kustomization_in(space, folder)):
+        if not kustomization_in(space, folder):
+            raise NotRendered(f"{space.shown(folder)} has no kustomization.yaml")
+        edits = _kustomize_edits(source.part("kustomize"), partial(_expand, owner, source))
+        if source.get("kustomize.ignoreMissingComponents", False):
+            is_dir = space.tree.is_dir
+            edits["components"] = [c for c in edits["components"] if is_dir(f"{folder}/{c}")]
+        return Build(draft, folder, edits).run()
+    if tool == "helm" or (not tool and space.tree.is_file(f"{folder}/Chart.yaml")):
+        return _render_helm(draft, owner, source, root, folder)
     return list(_read_directory(draft, folder, source.part("directory")))
+
+
+def _expand(owner: Document, source: Document, text: object) -> str:
+    """Replace the variables of Argo CD's build environment. All others are empty."""
+    known = {
+        "NAME": owner.name,
+        "NAMESPACE": owner.get("spec.destination.namespace"),
+        "PROJECT_NAME": owner.get("spec.project"),
+        "SOURCE_PATH": source.get("path"),
+        "SOURCE_REPO_URL": source.get("repoURL"),
+        "SOURCE_TARGET_REVISION": source.get("targetRevision"),
+        **dict.fromkeys(("REVISION", "REVISION_SHORT", "REVISION_SHORT_8"), "unknown"),
+    }
+    values = {f"ARGOCD_APP_{name}": value for name, value in known.items()} | {"$": "$"}
+    return re.sub(r"\$(\$|\w+|\{\w+})", lambda m: values.get(m[1].strip("{}"), ""), as_text(text))
+
+
+def _resolve(
+    draft: Draft, owner: Document, source: Document, root: str, folder: str, name: str
+) -> str:
+    """Return the path of a file for Helm. Without a ``folder``, "" unless another source has it."""
+    first, _, rest = name.partition("/")
+    for each in owner.each("spec.sources"):
+        if first == f"${each.get('ref')}":
+            rest = _expand(owner, source, rest)
+            start = os.path.dirname(_GLOB.split(rest)[0])
+            return draft.space.within(_checkout(draft, each, start), rest)
+    if folder and "://" in name:
+        reason = f"its values {name} need a download or a plugin"
+        raise NotRendered(reason, RENDER_FIX, Obstacle.UNAVAILABLE)
+    name = _expand(owner, source, name).lstrip("/")
+    return folder and draft.space.within(folder if first else root, name)
 
 
 def _value_files(
     draft: Draft, owner: Document, source: Document, root: str, folder: str
 ) -> list[bytes]:
-    """Return the content of ``valueFiles``. Without a ``folder``, only those of other sources."""
-    refs = {f"${each.get('ref')}": each for each in owner.each("spec.sources")}
-    found = []
-    for name in map(str, source.get("helm.valueFiles", [])):
-        first, _, rest = name.partition("/")
-        if first in refs:
-            path = draft.space.within(_checkout(draft, refs[first], os.path.dirname(rest)), rest)
-        elif not folder:
-            continue
-        elif "://" in name:
-            reason = f"its values {name} need a download or a plugin"
-            raise NotRendered(reason, RENDER_FIX, Obstacle.UNAVAILABLE)
-        else:
-            path = draft.space.within(folder if first else root, name.lstrip("/"))
-        if draft.space.tree.is_file(path) or not source.get("helm.ignoreMissingValueFiles", False):
-            found.append(draft.take(path))
-    return found
+    """Return the content of ``valueFiles``. A pattern leaves out the files that are named too."""
+    space, names = draft.space, map(str, source.get("helm.valueFiles", []))
+    named = list(filter(None, (_resolve(draft, owner, source, root, folder, n) for n in names)))
+    paths: list[str] = []
+    for path in named:
+        start = os.path.dirname(_GLOB.split(path)[0])
+        is_pattern = (
+            _GLOB.search(path) and space.tree.is_dir(start) and not space.tree.is_file(path)
+        )
+        found = [p for p in space.files_below(start) if matches_glob(p, path)] if is_pattern else []
+        paths += [each for each in found if each not in named] if found else [path]
+    if source.get("helm.ignoreMissingValueFiles", False):
+        paths = list(filter(space.tree.is_file, paths))
+    return list(map(draft.take, dict.fromkeys(paths)))
 
 
 def _render_helm(
@@ -102,15 +142,16 @@ def _render_helm(
     inline = helm.get("valuesObject", {})
     values.append(as_file(inline) if inline else helm.get("values").encode())
     flags = [f"--api-versions={each}" for each in helm.get("apiVersions", [])]
-    built_in = {"NAME": owner.name, "NAMESPACE": draft.namespace}
+    overrides = {"--namespace": helm.get("namespace"), "--kube-version": helm.get("kubeVersion")}
+    flags += [f"{flag}={value}" for flag, value in overrides.items() if value]
     for each in helm.each("parameters"):
-        value = as_text(each.item.plain().get("value"))
-        value = re.sub(r"\$\{?ARGOCD_APP_(\w+)}?", lambda m: built_in.get(m[1], "unknown"), value)
+        value = _expand(owner, source, each.item.plain().get("value"))
         value = value if re.fullmatch(r"\{.*}", value) else re.sub(r"(?<!\\),", r"\\,", value)
         flag = "--set-string" if each.get("forceString", False) else "--set"
         flags.append(f"{flag}={each.get('name')}={value}")
     for each in helm.each("fileParameters"):
-        text = draft.take(draft.space.within(folder, each.get("path"))).decode(errors="replace")
+        path = _resolve(draft, owner, source, root, folder, each.get("path"))
+        text = draft.take(path).decode(errors="replace")
         flags.append(f"--set-literal={each.get('name')}={text}")
     if helm.get("skipCrds", False):
         flags.append("--include-crds=false")
@@ -124,17 +165,17 @@ def as_text(value: Any) -> str:
     return "" if value is None else value if isinstance(value, str) else as_file(value).decode()
 
 
-def _kustomize_edits(options: Document) -> dict[str, Any]:
+def _kustomize_edits(options: Document, expand: Callable[[object], str]) -> dict[str, Any]:
     edits = {name: options.get(name) for name in ("namePrefix", "nameSuffix", "namespace")}
     edits |= {name: options.get(name, []) for name in ("patches", "components")}
     edits["commonAnnotations"] = options.get("commonAnnotations", {})
-    edits["images"] = [_image(str(each)) for each in options.get("images", [])]
+    edits["images"] = [_image(expand(each)) for each in options.get("images", [])]
     edits["replicas"] = [
         {"name": each.get("name"), "count": int(count) if count.isdecimal() else count}
         for each in options.each("replicas")
         for count in (as_text(each.item.plain().get("count")),)
     ]
-    if labels := options.get("commonLabels", {}):
+    if labels := {key: expand(value) for key, value in options.get("commonLabels", {}).items()}:
         selectors = not options.get("labelWithoutSelector", False)
         templates = options.get("labelIncludeTemplates", False)
         edits["labels"] = [
@@ -158,13 +199,18 @@ def _read_directory(draft: Draft, folder: str, options: Document) -> Iterator[Do
         return any(fnmatchcase(os.path.relpath(path, folder), p) for p in expand_braces(pattern))
 
     found: list[Document] = []
+    has_code = False
     for path, problem in space.tree.walk(folder, lambda each: recurse or each == folder):
         if problem:
             raise NotRendered(f"{space.shown(path)}: cannot be read: {problem}")
+        has_code |= path.endswith(_PLUGIN_INPUT) and bool(draft.take(path))
         if not path.endswith((*SUFFIXES, ".jsonnet")) or matches(path, options.get("exclude")):
             continue
         if not matches(path, options.get("include") or "*") or space.excludes(path):
             continue
+        is_marker = os.path.basename(path) in (*FILE_NAMES, "Chart.yaml")
+        if is_marker and not read_file(space, space.shown(path)).documents:
+            continue  # it is not built here, so it stays a release of its own
         if b"+argocd:skip-file-rendering" in draft.take(path):
             continue
         if path.endswith(".jsonnet"):
@@ -175,4 +221,6 @@ def _read_directory(draft: Draft, folder: str, options: Document) -> Iterator[Do
         draft.warnings += file.warnings
         found += file.documents
     draft.require_included(folder)
+    if has_code and not found:  # plugins can discover their directories
+        raise NotRendered("it needs an Argo CD plugin", RENDER_FIX, Obstacle.UNAVAILABLE)
     yield from found

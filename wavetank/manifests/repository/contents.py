@@ -12,7 +12,7 @@ from attrs import evolve, frozen
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import SUFFIXES
-from wavetank.manifests.located_yaml import ReaderWarning
+from wavetank.manifests.located_yaml import Defect, ReaderWarning
 from wavetank.manifests.read import Manifests, read_documents
 from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.support.errors import BadInput
@@ -44,6 +44,7 @@ class Release:
     - ``may_lack_values``: it comes from a chart whose real values are not all known.
     - ``owner``: the Flux or Argo CD object that deploys it.
     - ``may_be_partial``: these files may be patches, examples or test data.
+    - ``pinned``: the revisions of this repository that it names. The work tree stood in for them.
     """
 
     name: str
@@ -56,6 +57,7 @@ class Release:
     may_lack_values: bool = False
     owner: Document | None = None
     may_be_partial: bool = False
+    pinned: tuple[Unread, ...] = ()
 
     @cached_property
     def digest(self) -> str:
@@ -66,7 +68,7 @@ class Release:
     def judge(self, invalid: Unread) -> Unread:
         """Return an invalid document as skipped, if the invalid value is not the final one."""
         place = invalid.place
-        if "unknown field" in invalid.reason and not self.may_be_partial:
+        if invalid.defect is Defect.UNKNOWN_FIELD and not self.may_be_partial:
             return invalid
         node, rest = place.tree.find(place.path) if place.tree else (None, "")
         value = "" if rest or node is None or node.value is None else node.value
@@ -85,7 +87,7 @@ class Release:
         if self.may_be_partial:
             fix = "correct it, or --exclude it if it is a patch or an example"
             return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
-        if self.tool and "feature gate" in invalid.reason:
+        if self.tool and invalid.defect is Defect.FEATURE_GATE:
             fix = "if your cluster has the gate on, pass --feature-gates NAME=true"
             return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
         return invalid

@@ -46,7 +46,9 @@ DEPLOYERS: dict[str, Callable[[Draft, Document, KnownObjects], None]] = {
 def is_deployer(document: Document) -> bool:
     """Return whether an object stands for a release. In a cluster dump, that is already there."""
     kind = document.kind
-    return kind in DEPLOYERS and not document.get("metadata.uid") and adapter_for(kind) is None
+    is_dumped = document.get("metadata.uid") and document.get("metadata.resourceVersion")
+    installs = kind in DEPLOYERS or kind.startswith("HelmRelease.")  # its group may be misspelt
+    return installs and not is_dumped and adapter_for(kind) is None
 
 
 def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
@@ -79,7 +81,7 @@ def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
             with draft.attempt():
                 if depth > MAX_DEPTH:
                     raise NotRendered(f"releases are nested more than {MAX_DEPTH} levels deep")
-                DEPLOYERS[owner.kind](draft, owner, known)
+                DEPLOYERS.get(owner.kind, _unsupported)(draft, owner, known)
         except NotYetKnown:
             queue.append(entry)
             waiting += 1

@@ -23,6 +23,7 @@ from wavetank.manifests.repository.grouping import (
     separate_alternatives,
 )
 from wavetank.manifests.repository.helm import (
+    holds_object,
     is_part_of_chart,
     local_dependencies,
     render_chart,
@@ -44,6 +45,7 @@ _ASIDE = re.compile(
 _PATCH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
 _VALUES = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
 _OTHER_TOOL = re.compile(r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$")
+_SETTINGS = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
 _TEMPLATE_FILE = re.compile(r"\.ya?ml\.(j2|jinja2?|tpl|tmpl|gotmpl|template|erb|in|envsubst)$")
 
 
@@ -124,7 +126,7 @@ class _Survey:
         found = [(os.path.normpath(p), why) for p, why in self.space.tree.walk(top, self._includes)]
         charts = [p[:-10] for p, _ in found if os.path.basename(p) == "Chart.yaml"]
         for path, problem in sorted(found):
-            if any(path.startswith(c) and is_part_of_chart(path[len(c) :]) for c in charts):
+            if any(path.startswith(c) and is_part_of_chart(self.space, c, path) for c in charts):
                 continue
             is_foreign = _OTHER_TOOL.search(f"/{path}") or _TEMPLATE_FILE.search(path)
             is_input = problem or is_foreign or path.endswith((*SUFFIXES, *FILE_NAMES))
@@ -150,6 +152,10 @@ class _Survey:
         return self.real(folder) in map(self.real, self.tops)
 
     def _is_aside(self, folder: str) -> bool:
+        """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
+        is_project = any(os.path.exists(f"{top}/.git") for top in self.tops)
+        if not (is_project or self.charts or self.kustomizations):
+            return False
         return all(_ASIDE.search(os.path.relpath(folder, top)) for top in self.tops)
 
     def _content(self, path: str) -> bytes:
@@ -196,9 +202,19 @@ class _Survey:
         for path in (each for each in self.foreign if self.real(each) not in used):
             content = self._content(path)
             if _OTHER_TOOL.search(f"/{path}"):
-                yield unrendered(path, "Jsonnet, Helmfile and Fleet are not rendered", content)
+                inputs = content, *map(self._content, self._inputs_of(path, content))
+                yield unrendered(path, "Jsonnet, Helmfile and Fleet are not rendered", inputs)
             elif re.search(rb"(?m)^apiVersion: *(v1\s|\S+/)", content):
                 yield unrendered(path, "an unrendered template, not a manifest", content)
+
+    def _inputs_of(self, path: str, content: bytes) -> Iterator[str]:
+        """Yield the files that another tool may read with this one, such as its values."""
+        folder = os.path.dirname(path).removesuffix("helmfile.d")
+        named = set(map(os.fsdecode, re.findall(rb"[\w.-]+", content)))
+        for each in (*self.space.files, *self.foreign):
+            is_near = each.startswith(folder) and _SETTINGS.search(each[len(folder) :])
+            if is_near or os.path.basename(each) in named:
+                yield each
 
     def _draft(self, kind: str, marker: str) -> Draft:
         name = f"{kind} {os.path.dirname(marker) or '.'}"
@@ -206,17 +222,19 @@ class _Survey:
 
     def _kustomizations(self) -> Iterator[_Candidate]:
         drafts = {marker: self._draft("kustomization", marker) for marker in self.kustomizations}
-        bases: set[str] = set()
         for marker, draft in drafts.items():
             folder = os.path.dirname(marker) or "."
             with draft.attempt():
                 Build(draft, folder)
             self.in_builds |= draft.used - {self.real(marker)}
-            if not self._is_aside(folder):
-                bases |= draft.used - {self.real(marker)}
         for marker, draft in drafts.items():
             folder = os.path.dirname(marker) or "."
-            is_base = self.real(marker) in (self.in_builds if self._is_aside(folder) else bases)
+            real, is_aside = self.real(marker), self._is_aside(folder)
+            is_base = any(
+                is_aside or not self._is_aside(os.path.dirname(other) or ".")
+                for other, user in drafts.items()
+                if real in user.used and self.real(other) not in draft.used  # a cycle has no root
+            )
             if not draft.unread and self.space.settings(marker).get("kind") == "Component":
                 self._leave_out(marker, "no kustomization uses this component")
             elif not is_base or self._is_top(folder):
@@ -259,10 +277,12 @@ class _Survey:
                 if os.fsencode(f'{os.path.basename(path)}"') not in templates  # as in Files.Get
                 if self._includes(path)
             ]
+            variants = [each for each in variants if not holds_object(space, each)]
             for each in variants:
                 yield _Candidate(each, (each,), partial(self._install, marker, [each]), deploys)
             # With values for production, the defaults are only a base.
-            if not any(re.search("prod|prd", os.path.basename(each)) for each in variants):
+            own = (each for each in variants if self.real(each) not in self.in_builds)
+            if not any(re.search("prod|prd", os.path.basename(each)) for each in own):
                 yield _Candidate(folder, (marker,), partial(self._install, marker, given), deploys)
 
     def _install(self, marker: str, values: list[str], markers: Sequence[str]) -> list[Root]:

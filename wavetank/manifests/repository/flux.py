@@ -11,7 +11,12 @@ from typing import Any
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.repository.contents import RENDER_FIX
 from wavetank.manifests.repository.helm import as_file, pull_chart, render_chart
-from wavetank.manifests.repository.kustomize import Build, kustomization_in, patch_documents
+from wavetank.manifests.repository.kustomize import (
+    Build,
+    flux_edits,
+    kustomization_in,
+    patch_documents,
+)
 from wavetank.manifests.repository.plain_files import read_file
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.sources import (
@@ -21,7 +26,7 @@ from wavetank.manifests.repository.sources import (
     directory_in,
     own_root,
 )
-from wavetank.manifests.repository.substitution import substitute
+from wavetank.manifests.repository.substitution import malformed_variable, substitute
 from wavetank.manifests.repository.workspace import Draft, merge_values, parse_mapping
 from wavetank.manifests.unread import Obstacle, Unread
 
@@ -38,10 +43,9 @@ def render_kustomization(draft: Draft, owner: Document, known: KnownObjects) -> 
     path = owner.get("spec.path")
     root, path = _locate(draft, owner.part("spec.sourceRef"), owner.namespace, path, known)
     folder = directory_in(draft, root, path)
-    edits = {name: owner.get(f"spec.{name}", []) for name in ("patches", "images", "components")}
+    edits = flux_edits(owner.part("spec")) | {"components": owner.get("spec.components", [])}
     edits |= {name: owner.get(f"spec.{name}") for name in ("namePrefix", "nameSuffix")}
     edits["namespace"] = draft.namespace
-    edits["patches"] += [{"patch": each.text} for each in owner.each("spec.patchesStrategicMerge")]
     if owner.get("spec.ignoreMissingComponents", False):
         is_dir = draft.space.tree.is_dir
         edits["components"] = [each for each in edits["components"] if is_dir(f"{folder}/{each}")]
@@ -89,7 +93,8 @@ def _substitution(
         values |= data_of(found) if found else {}
         is_complete &= found is not None
     values |= {k: str(v) for k, v in owner.get("spec.postBuild.substitute", {}).items()}
-    if is_complete and not values:
+    is_certain = values or owner.get("spec.postBuild.substituteStrategy") == "Always"
+    if is_complete and not is_certain:
         return None
 
     def lookup(name: str, has_default: bool) -> str:
@@ -104,7 +109,15 @@ def _substitution(
         draft.unread.append(Unread(title, reason, owner.place, fix, "", True, digest_of(name)))
         return f"{name.lower().replace('_', '-').strip('-')}.invalid"
 
-    return lambda text: text if _NO_SUBSTITUTION.search(text) else substitute(text, lookup)
+    def rewrite(text: str) -> str:
+        if _NO_SUBSTITUTION.search(text):
+            return text
+        if is_certain and (start := malformed_variable(text)):
+            fix = "write $${ for a literal ${, or disable substitution for that object"
+            draft.skip(NotRendered(f"Flux cannot substitute {start}...}}", fix))
+        return substitute(text, lookup)
+
+    return rewrite
 
 
 def _source(draft: Draft, ref: Document, namespace: str, known: KnownObjects) -> Document | None:
@@ -168,31 +181,31 @@ def render_helm_release(draft: Draft, owner: Document, known: KnownObjects) -> N
         (each, known.find(draft, each.get("kind"), owner.namespace, each.get("name")))
         for each in owner.each("spec.valuesFrom")
     ]
-    folder, files = _chart(draft, owner, known)
+    folder, defaults = _chart(draft, owner, known)
     values, flags = _referenced_values(draft, references)
     values = merge_values(values, owner.get("spec.values", {}))
     name = owner.get("spec.releaseName") or "-".join(filter(None, (target, owner.name)))
     if len(name) > MAX_RELEASE_NAME:
         name = f"{name[:40]}-{sha256(name.encode()).hexdigest()[:12]}"
-    documents = render_chart(draft, folder, name, (*files, as_file(values)), flags)
+    documents = render_chart(draft, folder, name, [as_file(values)], flags, defaults)
     for each in owner.each("spec.postRenderers") if documents else ():
         documents = patch_documents(draft, documents, each.part("kustomize"))
     draft.add(_with_common_metadata(each, owner) for each in documents)
 
 
-def _chart(draft: Draft, owner: Document, known: KnownObjects) -> tuple[str, list[bytes]]:
-    """Return the directory of a HelmRelease's chart, and the content of its ``valuesFiles``."""
+def _chart(draft: Draft, owner: Document, known: KnownObjects) -> tuple[str, bytes]:
+    """Return the directory of a HelmRelease's chart, and its merged ``valuesFiles``."""
     space, namespace = draft.space, owner.namespace
     spec, ref = owner.part("spec.chart.spec"), owner.part("spec.chartRef")
     if ref.get("kind") == "ExternalArtifact":
-        return directory_in(draft, *_locate(draft, ref, namespace, "", known)), []
+        return directory_in(draft, *_locate(draft, ref, namespace, "", known)), b""
     if ref.get("kind"):
         if (source := _source(draft, ref, namespace, known)) is None:
             raise _absent_source(draft, ref)
         spec, namespace = source.part("spec"), source.namespace
         if ref.get("kind") == "OCIRepository":
             url, _, name = spec.get("url").rpartition("/")
-            return pull_chart(draft, url, name, spec.get("ref.semver") or spec.get("ref.tag")), []
+            return pull_chart(draft, url, name, spec.get("ref.semver") or spec.get("ref.tag")), b""
     ref, name = spec.part("sourceRef"), spec.get("chart")
     if ref.get("kind") == "HelmRepository":
         source = _source(draft, ref, namespace, known)
@@ -206,7 +219,11 @@ def _chart(draft: Draft, owner: Document, known: KnownObjects) -> tuple[str, lis
     paths = [space.within(root, str(each)) for each in spec.get("valuesFiles", [])]
     if spec.get("ignoreMissingValuesFiles", False):
         paths = list(filter(space.tree.is_file, paths))
-    return folder, list(map(draft.take, paths))
+    defaults: dict[str, Any] = {}
+    for path in paths:
+        draft.take(path)
+        defaults = merge_values(defaults, space.settings(path).item.plain())
+    return folder, as_file(defaults) if paths else b""
 
 
 def _referenced_values(
@@ -217,8 +234,13 @@ def _referenced_values(
     flags = []
     for ref, found in references:
         title, path = f"{ref.get('kind')} {ref.get('name')}", ref.get("targetPath")
-        text = data_of(found).get(ref.get("valuesKey") or "values.yaml") if found else None
-        if found is None and ref.get("optional", False):
+        key, data = ref.get("valuesKey") or "values.yaml", data_of(found) if found else {}
+        if key not in data and ref.get("optional", False):
+            continue
+        text = data.get(key)
+        if found and key not in data:
+            draft.skip(NotRendered(f"{title} has no key {key} for its valuesFrom"))
+            draft.may_lack_values = True
             continue
         if path and ref.get("kind") == "Secret":  # a command line is visible to other users
             is_setting = re.fullmatch(r"\d{1,5}|true|false", text or "")
@@ -227,6 +249,8 @@ def _referenced_values(
             reason = f"its values in {title} are encrypted or not in the repository"
             draft.skip(NotRendered(reason, RENDER_FIX, Obstacle.UNAVAILABLE))
             draft.may_lack_values = True
+        elif path and ref.get("literal", False):
+            flags.append(f"--set-literal={path}={text}")
         elif path:
             is_quoted = text[:1] == text[-1:] and text[:1] in ("'", '"')
             flags.append(

@@ -23,13 +23,16 @@ from wavetank.manifests.repository.contents import VALUES_FIX
 from wavetank.manifests.repository.plain_files import parse_text
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
+from wavetank.support.errors import BadInput
 from wavetank.support.namespaces import current_namespace
 
 KUBE_VERSION = "1.36.0"
 MAX_NESTING = 10
 
 _STUB_KIND = "MissingDependency"
-_REMOTE_REFERENCE = re.compile(rb'"\$ref"\s*:\s*"(?!#)')
+_REMOTE_REFERENCE = re.compile(
+    rb'"\$(\w*[rR]ef|schema)"\s*:\s*"(?!#|https?://json-schema\.org/)|\\u00[2-7]\w*"\s*:'
+)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+"([\w.-]+/v\d+/[A-Z]\w+)"')
 _BUILT_IN_API = re.compile(r"(apps|batch|policy|autoscaling|(networking|discovery)\.k8s\.io)/")
 _PARTIAL_IMAGE = re.compile(r'"image": "([:/][^"\\]*|[^"\\]*[:/])"')
@@ -75,11 +78,21 @@ def _dependency_file(space: Workspace, folder: str) -> str:
     return old if space.tree.is_file(old) else f"{folder}/Chart.yaml"
 
 
-def is_part_of_chart(relative: str) -> bool:
-    """Return whether a file in a chart's directory is the chart's own, and not a manifest."""
-    first = relative.partition("/")[0]
+def is_part_of_chart(space: Workspace, prefix: str, path: str) -> bool:
+    """Return whether a file below a chart's directory is the chart's own, and not a manifest."""
+    relative = path.removeprefix(prefix)
     own = ("templates", "charts", "crds", "ci", "files", "tests", "unittests")
-    return first in own or "values" in relative
+    if relative.partition("/")[0] in own:
+        return True
+    return "values" in relative and not holds_object(space, path)
+
+
+def holds_object(space: Workspace, path: str) -> bool:
+    """Return whether a file that is named like a chart's values is a manifest."""
+    with suppress(BadInput):
+        keys = re.findall(rb"(?m)^(apiVersion|kind|metadata):", space.tree.read(path))
+        return len(set(keys)) == 3
+    return False
 
 
 def chart_files(
@@ -151,12 +164,21 @@ def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
 
 
 def render_chart(
-    draft: Draft, folder: str, release: str, values: Sequence[bytes], flags: Sequence[str] = ()
+    draft: Draft,
+    folder: str,
+    release: str,
+    values: Sequence[bytes],
+    flags: Sequence[str] = (),
+    defaults: bytes = b"",
 ) -> list[Document]:
-    """Return a chart's objects, located in their templates. Later ``values`` take precedence."""
+    """Return a chart's objects, located in their templates. Later ``values`` take precedence.
+
+    ``defaults`` replaces the chart's own values.yaml.
+    """
     space, renderer = draft.space, draft.space.renderer
     stubs: list[str] = []
     files = {f"chart/{n}": content for n, content in chart_files(draft, folder, stubs).items()}
+    files |= {"chart/values.yaml": defaults} if defaults else {}
     draft.require_included(folder)
     command = ["helm", "template", "--include-crds", f"--kube-version={KUBE_VERSION}"]
     command.append(f"--namespace={draft.namespace or current_namespace()}")
@@ -187,7 +209,7 @@ def render_chart(
         found.append(_locate(space, folder, each))
         for warning in (w for w in parsed.warnings if w.place.document == each.place.document):
             # The user never sees the rendered lines, and a helper repeats its fault in each object.
-            message = re.sub(r"on line \d+", "before it", warning.message)
+            message = warning.without_lines or warning.message
             if all(message != known.message for known in draft.warnings):
                 draft.warnings.append(evolve(warning, place=found[-1].place, message=message))
     return found

@@ -34,6 +34,7 @@ _ORIGIN_PATH = re.compile(rf"(?m)^    {_ORIGIN}: \|\n      path: (.*)\n(?!      
 _REMOTE = re.compile(r"(?i)(git::)?([a-z][a-z0-9+]*://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])")
 _RESOURCE_FIELDS = ("resources", "bases", "components")
 _PLUGIN_FIELDS = ("generators", "transformers", "validators")
+_EDITS_ANY_FIELD = re.compile(r"(?i)patches|replacements|transformers|vars|configurations|helm")
 _FILE_FIELDS = re.compile(
     r"(?i)crds|configurations|patches|patchesStrategicMerge|paths?|files|envs?|targetFilePath"
     r"|valuesFile|additionalValuesFiles"
@@ -75,25 +76,36 @@ class Build:
         self._seen[folder, is_plugin], before = [], len(self.left_out)
         data: dict[str, Any] = {}
         if file := kustomization_in(self.space, folder):
-            self.draft.take(file)
+            self.draft.take(self.space.within(folder, os.path.basename(file)))
             data = self.space.settings(file).item.plain()
         elif not edits:
             raise NotRendered(f"{self.space.shown(folder)} has no kustomization.yaml")
         _edit(data, edits)
+        _require_distinct_keys(data)
+        if is_plugin and not self.options.plugins and any(map(_EDITS_ANY_FIELD.match, data)):
+            reason = f"{self.space.shown(folder)} patches the settings of a plugin"
+            raise NotRendered(reason, "pass --enable-plugins to run it", Obstacle.UNAVAILABLE)
         for key, entries in list(data.items()):
-            name = key.lower()  # kustomize ignores the case of field names
+            name = key.casefold()  # kustomize ignores the case of field names
             if isinstance(entries, list) and name in (*_RESOURCE_FIELDS, *_PLUGIN_FIELDS):
                 as_plugin = is_plugin or name in _PLUGIN_FIELDS
                 kept = (self._try(self._resource, folder, str(e), as_plugin) for e in entries if e)
                 data[key] = list(filter(None, kept))
             elif isinstance(entries, list) and name == "secretgenerator":
                 data[key] = [each for each in entries if self._has_secret_files(folder, each)]
-            elif isinstance(entries, list) and name.startswith("helmchart"):
+            elif entries and name == "helmchartinflationgenerator":
+                fix = "replace it with helmCharts"  # it can name a program and its arguments
+                self.left_out.append(NotRendered(f"{key} is not run", fix, Obstacle.UNAVAILABLE))
+                del data[key]
+            elif isinstance(entries, list) and name == "helmcharts":
                 settings = Document.of(data, self.draft.place)
-                home = os.path.join(folder, settings.get("helmGlobals.chartHome") or "charts")
+                home = self.space.within(folder, settings.get("helmGlobals.chartHome") or "charts")
                 data["helmGlobals"] = {"chartHome": os.path.relpath(home, folder)}
+                _require_distinct_keys(data)
                 charts = settings.each(key)
-                data[key] = list(filter(None, (self._try(self._chart, home, c) for c in charts)))
+                data[key] = list(
+                    filter(None, (self._try(self._chart, folder, home, c) for c in charts))
+                )
         self._copy_files(folder, data)
         if left_out := self.left_out[before:]:
             self._seen[folder, is_plugin] = left_out
@@ -134,7 +146,7 @@ class Build:
             self.left_out.append(self.space.renderer.remote(entry))
             return ""
         text = entry
-        if not (is_plugin and "apiVersion" in entry):
+        if not (is_plugin and _is_inline(entry)):
             path = self.space.within(folder, entry)
             if self.space.tree.is_dir(path):
                 real = self.space.tree.resolve(path)
@@ -182,9 +194,13 @@ class Build:
         elif not self.options.download:
             raise self.space.renderer.remote(reference)
 
-    def _chart(self, home: str, chart: Document) -> dict[str, Any] | None:
-        name = chart.get("name") or chart.get("chartName")
+    def _chart(self, beside: str, home: str, chart: Document) -> dict[str, Any] | None:
+        name = chart.get("name")
         data: dict[str, Any] = chart.item.plain()
+        _require_distinct_keys(data | {"name": name})
+        for key, value in data.items():  # kustomize puts them on Helm's command line
+            if isinstance(value, str) and value.startswith("-"):
+                raise NotRendered(f"helmCharts: {key} must not start with a hyphen")
         for path in (f"{name}-{chart.get('version')}/{name}", name):
             folder = self.space.within(home, path)
             if self.space.tree.is_file(f"{folder}/Chart.yaml"):
@@ -197,7 +213,8 @@ class Build:
             if not self.options.download:
                 self.left_out.append(self.space.renderer.remote(f"chart {name}"))
                 with suppress(BadInput):  # a change of its values changes what is skipped
-                    self.draft.take(os.path.join(os.path.dirname(home), chart.get("valuesFile")))
+                    for each in _file_references(data):
+                        self.draft.take(self.space.within(beside, each))
                 return None
         self._flags.add("--enable-helm")
         return data
@@ -269,15 +286,28 @@ def run_kustomize(space: Workspace, files: Mapping[str, bytes], folder: str, *fl
     return space.renderer.render(files, (*command, f".{folder}", *flags))
 
 
+def flux_edits(settings: Document) -> dict[str, Any]:
+    """Return the patches and images of a Flux object as the fields of a kustomization."""
+    patches = [
+        {
+            "patch": each.get("patch") or json.dumps(each.get("patch", [])),
+            "target": each.get("target", {}) or None,
+        }
+        for each in (*settings.each("patches"), *settings.each("patchesJson6902"))
+    ]
+    merged = [{"patch": each.text} for each in settings.each("patchesStrategicMerge")]
+    images = [each.item.plain() for each in settings.each("images")]
+    version = {"newTag": "", "digest": ""}  # either replaces both
+    return {
+        "patches": [*merged, *patches],
+        "images": [version | each if version.keys() & each else each for each in images],
+    }
+
+
 def patch_documents(draft: Draft, documents: list[Document], settings: Document) -> list[Document]:
     """Apply the inline ``patches`` and the ``images`` of a Flux post-renderer."""
     files = {f"{n}.yaml": as_file(each.item.plain()) for n, each in enumerate(documents)}
-    patches = [
-        {"patch": each.get("patch"), "target": each.get("target", {}) or None}
-        for each in settings.each("patches")
-    ]
-    patches += [{"patch": each.text} for each in settings.each("patchesStrategicMerge")]
-    data = {"resources": list(files), "patches": patches, "images": settings.get("images", [])}
+    data = {"resources": list(files), **flux_edits(settings)}
     output = run_kustomize(draft.space, files | {FILE_NAMES[0]: as_file(data)}, "/")
     before = {each.key: each for each in documents}
     return [
@@ -289,13 +319,16 @@ def patch_documents(draft: Draft, documents: list[Document], settings: Document)
 
 
 def _edit(data: dict[str, Any], edits: Mapping[str, Any]) -> None:
-    """Extend lists and mappings, and replace other fields and the list entries of the same name."""
+    """Extend lists and mappings, merge list entries of the same name, and replace the rest."""
     for key, value in edits.items():
         old = data.get(key)
         if isinstance(old, list) and isinstance(value, list):
-            names = [each["name"] for each in value if isinstance(each, dict) and "name" in each]
-            kept = (e for e in old if not (isinstance(e, dict) and e.get("name") in names))
-            data[key] = [*(each for each in kept if each not in value), *value]
+            named = {str(e["name"]): e for e in old if isinstance(e, dict) and "name" in e}
+            for each in value:
+                if isinstance(each, dict) and str(each.get("name")) in named:
+                    named[str(each["name"])].update(each)
+                elif each not in old:
+                    old.append(each)
         elif value:
             data[key] = old | value if isinstance(old, dict) and isinstance(value, dict) else value
 
@@ -307,6 +340,19 @@ def _file_references(data: Any) -> Iterator[str]:
             if isinstance(each, dict) and _PARENT_FIELDS.fullmatch(key):
                 yield from _file_references(each)
             elif isinstance(each, str) and _FILE_FIELDS.fullmatch(key):
-                path = each.split("=", 1)[-1] if key.lower() == "files" else each
-                if _REMOTE.match(path) or (path and not re.search(r"\n|^\{", path)):
+                path = each.split("=", 1)[-1] if key.casefold() == "files" else each
+                if _REMOTE.match(path) or (path and not _is_inline(path)):
                     yield path
+
+
+def _is_inline(text: str) -> bool:
+    """Return whether an entry is YAML. kustomize may also try it as a path, within the copy."""
+    return bool(re.search(r"\n|^\{", text)) and not os.path.normpath(text).startswith(("..", "/"))
+
+
+def _require_distinct_keys(data: Mapping[str, Any]) -> None:
+    """kustomize ignores case, so it might read another field than the one that was vetted."""
+    seen: dict[str, str] = {}
+    for key in data:
+        if (first := seen.setdefault(key.casefold(), key)) != key:
+            raise NotRendered(f"the fields {first} and {key} differ only in case")

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from attrs import evolve
 
 from wavetank.manifests.documents import Document, split_documents
-from wavetank.manifests.located_yaml import Excerpt, LocatedError, ReaderWarning
+from wavetank.manifests.located_yaml import Defect, Excerpt, LocatedError, ReaderWarning
 from wavetank.manifests.repository.contents import RENDER_FIX, Release
 from wavetank.manifests.repository.substitution import substitute_known
 from wavetank.manifests.repository.workspace import Workspace
@@ -18,7 +18,9 @@ from wavetank.support.errors import BadInput
 MAX_SYNTAX_ERRORS = 20
 """The rest of a file is not parsed after this many."""
 
-_TYPE_FIELD = re.compile(r"""(^|\r|[{,])\W*(kind|apiVersion)["']?\s*:""", re.MULTILINE)
+_TYPE_FIELD = re.compile(
+    r"""(^|\r|[{,])\W*(kind|apiVersion)["']?\s*:""", re.MULTILINE | re.IGNORECASE
+)
 _TOP_TYPE_FIELD = re.compile(
     r"""^\ufeff?(kind|apiVersion)\s*:|\A\s*\{\s*"(kind|apiVersion)\b""", re.MULTILINE
 )
@@ -27,7 +29,7 @@ _YTT = re.compile(r"#@ ?(load\(|data\.values|overlay/)")
 _TOOL_API = re.compile(
     r"builtin$|(skaffold|kpt\.dev|kind\.(x-|sigs\.)k8s\.io|kubeadm\.k8s\.io|audit\.k8s\.io|k3d\.io"
     r"|[\w.]*config\.k8s\.io|eksctl\.io|backstage\.io|kuttl\.dev|(chainsaw|cli)\.kyverno\.io"
-    r"|viaduct\.ai|ctlptl\.dev|\w+\.k14s\.io)/|v1alpha1$"
+    r"|viaduct\.ai|ctlptl\.dev|(?!kappctrl)\w+\.k14s\.io)/|v1alpha1$"
 )
 """The ``apiVersion`` of files that configure a tool, and are never sent to a cluster."""
 
@@ -69,7 +71,8 @@ def read_file(space: Workspace, name: str) -> Release:
     except BadInput as error:
         return Release(name, unread=(Unread.of_error(name, error),))
     found = space.renderer.once(("file", name, text), lambda: _read_manifests(name, text))
-    if not (found.documents or found.unread) and any(split_text(text)):
+    is_own = name.endswith(".wavetank.yaml")
+    if not (found.documents or found.unread or is_own) and any(split_text(text)):
         space.passed_over.append(f"{name}: not a manifest")
     return found
 
@@ -86,7 +89,7 @@ def _read_manifests(name: str, text: str) -> Release:
     found = parse_text(name, text)
     documents = tuple(each for each in found.documents if not _configures_tool(each))
     is_damaged = any(
-        _TOP_TYPE_FIELD.search(text) or ("invalid YAML" in each.reason and "apiVersion" in text)
+        _TOP_TYPE_FIELD.search(text) or (each.defect is Defect.SYNTAX and "apiVersion" in text)
         for each in found.unread
     )
     if not (is_damaged or any(map(_is_object, documents))):
@@ -98,6 +101,8 @@ def _read_manifests(name: str, text: str) -> Release:
 
 def _is_object(document: Document) -> bool:
     fields = document.item.value.keys()
+    if {"apiversion", "kind", "metadata"} <= {str(each).lower() for each in fields}:
+        return True
     is_typed = document.get("kind")[:1].isupper() or document.get("apiVersion")
     return bool(is_typed) and len(fields & {"apiVersion", "kind", "metadata", "spec"}) > 1
 

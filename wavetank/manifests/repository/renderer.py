@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -20,6 +21,11 @@ from wavetank.support.errors import BadInput
 
 TOOL_SECONDS = 300
 MAX_REASON = 300
+
+_CREDENTIALS = re.compile(
+    r"(?<=://)[^/\s]+(?=@)|(?<=token=)[^&\s]+|(?<=literal sources ).*(?=, expected key=value)"
+)
+"""A login or token in a URL, and the values of a secretGenerator that kustomize quotes."""
 
 T = TypeVar("T")
 
@@ -49,19 +55,25 @@ class NotRendered(Exception):
     """A release, or a part of it, cannot be rendered."""
 
     def __init__(self, reason: str, fix: str = "", obstacle: Obstacle = Obstacle.FAILED) -> None:
+        reason = _CREDENTIALS.sub("***", reason)
         super().__init__(reason)
         self.reason, self.fix, self.obstacle = reason, fix, obstacle
 
 
 class Renderer:
-    """The options and the cache of one command. Share it between the revisions of a repository."""
+    """The options and the cache of one command. Share it between the revisions of a repository.
+
+    ``on_environment`` is told when the check of one environment among several begins.
+    """
 
     def __init__(
         self,
         options: ReadOptions | None = None,
         on_progress: Callable[[str], None] = lambda text: None,
+        on_environment: Callable[[str], None] | None = None,
     ) -> None:
         self.options, self.on_progress = options or ReadOptions(), on_progress
+        self.on_environment = on_environment or on_progress
         self._results: dict[str, Any] = {}
 
     def once(self, key: Sequence[object], make: Callable[[], T]) -> T:
@@ -159,5 +171,5 @@ def _shorten(stderr: bytes, stage: str) -> str:
     """Return a tool's error on one line. Both tools put the cause last."""
     text = stderr.decode(errors="replace").replace(stage, "").replace(os.getcwd() + "/", "")
     text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
-    text = " ".join(text.split())
+    text = _CREDENTIALS.sub("***", " ".join(text.split()))
     return text if len(text) <= MAX_REASON else f"{text[:100]} ... {text[100 - MAX_REASON :]}"

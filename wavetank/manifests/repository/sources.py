@@ -14,6 +14,7 @@ from wavetank.manifests.documents import ENCRYPTED, Document
 from wavetank.manifests.repository.plain_files import read_file
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import Draft, Workspace, git_root
+from wavetank.manifests.unread import Unread
 from wavetank.support.errors import BadInput
 
 
@@ -98,6 +99,12 @@ def checkout_of(draft: Draft, url: str, revision: str, path: str) -> str:
     is_namesake = os.path.basename(address) in map(os.path.basename, (*remotes, root.lower()))
     is_likely = is_namesake or (not remotes and path.strip("./"))
     if address in remotes or (is_likely and space.tree.is_dir(f"{root}/{path}")):
+        if revision.removeprefix("refs/heads/") not in ("", "HEAD", "main", "master"):
+            reason = f"it now deploys the revision {revision}, but only the work tree was read"
+            fix = "check that revision separately, and pass --skip-remote"
+            obstacle = space.renderer.remote(url).obstacle
+            pin = Unread(draft.name, reason, draft.place, fix, digest=revision, obstacle=obstacle)
+            draft.pinned.append(pin)
         return root
     draft.require_included(draft.place.file)
     fetch = ("git", "fetch", "--quiet", "--depth=1", "--", url, revision or "HEAD")

@@ -6,7 +6,8 @@ import re
 from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
 
-_VARIABLE = re.compile(r"\$\$|\$\{(#?)([A-Za-z_]\w*)((?:\$\{[^{}]*}|[^}\n])*+)}")
+_VARIABLE = re.compile(r"\$\$|\$\{(#?)(\w+)((?:\$\{[^{}]*}|[^}\n])*+)}")
+_MALFORMED = re.compile(r"\$\$|(\$\{(?![#\w])|\$\{\w++(?![:=,^/#%}]))")
 _CASES: dict[str, Callable[[str], str]] = {
     "": lambda value: value,
     "^^": str.upper,
@@ -29,6 +30,11 @@ def substitute(text: str, lookup: Callable[[str, bool], str]) -> str:
         return found[0] if result is None else result
 
     return _VARIABLE.sub(replace, text)
+
+
+def malformed_variable(text: str) -> str:
+    """Return the start of the first expression that Flux rejects, such as ``${a.b}``, or ""."""
+    return next((found[1] for found in _MALFORMED.finditer(text) if found[1]), "")
 
 
 def substitute_known(text: str, variables: Mapping[str, str]) -> str:

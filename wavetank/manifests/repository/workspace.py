@@ -55,6 +55,7 @@ class Workspace:
         for path, problem in self.tree.walk(folder):
             if problem:
                 raise BadInput(f"{self.shown(path)}: cannot be read: {problem}")
+            self.within(folder, path[len(folder) :].lstrip("/"))  # it may be a symbolic link
             yield path
 
     def is_download(self, path: str) -> bool:
@@ -84,8 +85,13 @@ class Workspace:
     def within(self, folder: str, reference: str) -> str:
         """Return the path that a file in ``folder`` refers to, which must be in its repository."""
         path = os.path.normpath(os.path.join(folder, reference))
-        root = git_root(self.tree.resolve(folder)) or "/"
-        if "\0" in path or not Path(self.tree.resolve(path)).is_relative_to(root):
+        real = self.tree.resolve(folder)
+        root = git_root(real) or git_root(os.path.abspath(folder)) or "/"
+        if root != "/" and real in map(self.tree.resolve, self.paths):  # the user's own link
+            root = git_root(real) or real
+        if "\0" in path or not Path(self.tree.resolve(path)).is_relative_to(
+            self.tree.resolve(root)
+        ):
             raise NotRendered(f"{reference} is outside the repository")
         return path
 
@@ -112,6 +118,7 @@ class Draft:
     documents: list[Document] = field(factory=list)
     unread: list[Unread] = field(factory=list)
     warnings: list[ReaderWarning] = field(factory=list)
+    pinned: list[Unread] = field(factory=list)
 
     def take(self, path: str) -> bytes:
         """Return a file's content, and record that this release uses it."""
@@ -164,6 +171,7 @@ class Draft:
             self.tool,
             self.cluster,
             may_lack_values=self.may_lack_values,
+            pinned=tuple(self.pinned),
         )
 
 
