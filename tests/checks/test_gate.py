@@ -52,7 +52,8 @@ def test_errors_come_first_and_only_their_traces_are_saved(check):
     (note,) = (line for line in lines if "one pod" in line)
     assert note == "note: 2 workloads have one pod and would be down in a drain: cart, shop"
     assert lines[lines.index(note) + 1].endswith("[drain-outage]")
-    assert all(len(line) <= 120 for line in lines if "wavetank replay" not in line)
+    assert lines[-1].startswith("1 error")  # scripts read the last line, so it is never wrapped
+    assert all(len(line) <= 120 for line in lines[:-1] if "wavetank replay" not in line)
     (saved,) = Path("traces").iterdir()
     assert main(["replay", str(saved)]) == 1
 
@@ -225,7 +226,7 @@ def test_a_job_with_many_completions_is_simulated_with_few():
         (THREE, "", Severity.WRONG),
         ("", "storageClassName: gp3,", Severity.WRONG),
         (nodes(4), "", Severity.WARNING),
-        (THREE, "storageClassName: local-path,", Severity.WARNING),
+        (THREE, "storageClassName: local-path,", None),
     ],
     ids=["nodes", "disk", "one-node", "local"],
 )
@@ -234,8 +235,9 @@ def test_a_rollout_deadlock_is_an_error_if_the_volume_must_move(cluster, claim, 
     text += f"""
 {{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: data}}, spec: {{{claim}
   accessModes: [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}}}}"""
-    (finding,) = check_claims(read_manifests_text([("app.yaml", cluster + text)]))
-    assert (finding.type.id, finding.weight) == ("rollout-blocked-by-volume", severity)
+    found = check_claims(read_manifests_text([("app.yaml", cluster + text)]))
+    expected = [("rollout-blocked-by-volume", severity)] if severity else []
+    assert [(each.type.id, each.weight) for each in found] == expected
 
 
 @pytest.mark.parametrize(

@@ -104,7 +104,7 @@ class ManifestFinding:
       gives the line number. For a field that is not set, its nearest parent is used.
     - ``place``: its location, if no field gives that, as for an object that an upgrade deletes.
 
-    Later stages read its structured evidence, and never the wording of its story:
+    Later stages decide by its structured evidence. They may compare stories, but parse none:
 
     - ``subject``: what tells it from other findings of its type about that object, such as a port
       or a key. By default that is ``missing``.

@@ -23,10 +23,11 @@ from wavetank.manifests.repository.contents import VALUES_FIX
 from wavetank.manifests.repository.plain_files import parse_text
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
+from wavetank.model.api.schema.tables import RELEASE
 from wavetank.support.errors import BadInput
 from wavetank.support.namespaces import current_namespace
 
-KUBE_VERSION = "1.36.0"
+KUBE_VERSION = f"{RELEASE}.0"
 MAX_NESTING = 10
 
 _STUB_KIND = "MissingDependency"
