@@ -50,6 +50,13 @@ def test_faults_spare_other_clients_and_start_up(tmp_path):
     assert read_session(tmp_path / "session.json").fault_client == "manager"
 
 
+def test_components_that_are_switched_off_do_not_crash():
+    faults = FaultOptions(given=(parse_fault("collector"), parse_fault("node@2")))
+    with serving(controllers="none", faults=faults) as cluster:
+        assert [code_of(cluster, "POST", MAPS, note(name)) for name in "abc"] == [201] * 3
+        assert cluster.fault_coverage.crashes == 0
+
+
 @pytest.mark.slow
 def test_a_suite_whose_manager_is_not_named_is_undecided(capfd):
     program = (

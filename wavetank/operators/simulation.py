@@ -29,7 +29,7 @@ from wavetank.operators.user_operations import UserOperation
 from wavetank.operators.volume_expansion import expand_volume, grown_claims
 from wavetank.serve.fault_schedule import CONTROLLERS, WATCH, FaultSchedule
 from wavetank.serve.fault_schedule import USER as USERS
-from wavetank.serve.faults import crash_component
+from wavetank.serve.faults import absent_components, crash_component
 from wavetank.serve.handler import IncomingRequest, WatchStream, encode_watch_events
 from wavetank.support.errors import BadInput
 
@@ -128,7 +128,7 @@ class OperatorSimulation(OperatorCluster):
         if self._has_turn:
             return
         self._has_turn, after = True, CONTROLLER_DELAY_S
-        fault = self.fate.of(CONTROLLERS, "")
+        fault = self.fate.of(CONTROLLERS, "", absent_components(self.session.plane))
         if fault is not None:
             self.tell(f"  ! {fault.sentence()}")
         if fault is not None and fault.what == "late":

@@ -99,6 +99,15 @@ def lagging_server(seconds: float) -> str:
     return f"api-{2 + SPARE_SERVER_LAGS.index(int(seconds))}"
 
 
+def absent_components(plane: ControlPlane) -> list[str]:
+    """Return the faults that would crash a component that the cluster does not have."""
+    exists = {
+        "node": any(kubelet_of(node) in plane.processes for node in plane.nodes[:1]),
+        "collector": GARBAGE_COLLECTOR.name in plane.processes,
+    }
+    return [what for what in exists if not exists[what]]
+
+
 def crash_component(session: Session, what: str) -> tuple[Action, ...]:
     """Crash a node, the garbage collector or the API server. Return the actions that restore it."""
     plane = session.plane
@@ -187,7 +196,8 @@ class FaultInjector:
 
     def turn(self) -> None:
         """Possibly crash a component just before the controllers run."""
-        fault = self._draw(CONTROLLERS, "", ("late",)) if self._is_selected else None
+        without = ("late", *absent_components(self.session.plane))
+        fault = self._draw(CONTROLLERS, "", without) if self._is_selected else None
         if fault is not None:
             until = self.session.now + _RECOVERY_DELAY_S
             self.mends += [(until, action) for action in crash_component(self.session, fault.what)]
