@@ -92,13 +92,14 @@ class Failures:
     """The failures of the operator in one run.
 
     - ``clock``: returns the operator's time.
+    - ``conceal``: removes the values of Secrets from a text.
     - ``read_log``: returns the operator's output from an offset on. The runner sets it.
     - ``rejections``: the requests whose last attempt failed, by method and target.
     - ``last_error``: the last error that the operator logged, or "".
     """
 
-    def __init__(self, clock: Callable[[], float]) -> None:
-        self.clock = clock
+    def __init__(self, clock: Callable[[], float], conceal: Callable[[str], str]) -> None:
+        self.clock, self._conceal = clock, conceal
         self.read_log: Callable[[int], bytes] = lambda offset: b""
         self.rejections: dict[tuple[str, str], Rejection] = {}
         self.last_error = ""
@@ -147,7 +148,7 @@ class Failures:
         """Record an error that the operator has logged."""
         line = " ".join(line.split())
         key = _VARIABLE.sub("", line)
-        cut = _CONTEXT_FIELDS.sub("", line)
+        cut = self._conceal(_CONTEXT_FIELDS.sub("", line))
         cut = f"{cut[:MAX_MESSAGE_LENGTH]}..." if len(cut) > MAX_MESSAGE_LENGTH else cut
         self._errors[key] = self._errors.pop(key, 0) + 1
         self.last_error, self._lines[key] = cut, line

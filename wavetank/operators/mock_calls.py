@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import shlex
-from base64 import b64decode
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qs, parse_qsl, unquote, urlsplit
@@ -16,7 +15,7 @@ from urllib.parse import parse_qs, parse_qsl, unquote, urlsplit
 from attrs import evolve
 
 from wavetank.extensions.validation import error_location, relative_filename
-from wavetank.invariants.served.final_state import Entries, map_strings, mock_entries
+from wavetank.invariants.served.final_state import Entries, mock_entries
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import UseMock
 from wavetank.operators.exec_streams import EXEC_PATH, RUN, CommandResult, handshake
@@ -35,9 +34,6 @@ from wavetank.support.errors import BadInput, short_repr
 
 if TYPE_CHECKING:
     from wavetank.operators.cluster import OperatorCluster
-
-MIN_SECRET_LENGTH = 6
-"""Shorter values of Secrets are not concealed, because they would match ordinary words."""
 
 _FAILURES = {"unavailable": 503, "throttled": 429, "lost": 504}
 _RETURNS = {
@@ -71,7 +67,7 @@ class MockCalls:
         self.state: dict[str, Any] = {}
         self._tank = tank
         self._compared: Any = {}
-        self._secrets: set[str] = set()
+        self._conceal = tank.conceal
         self._told: set[str] = set()
 
     def accepts(self, host: str, port: int) -> bool:
@@ -203,21 +199,6 @@ class MockCalls:
         raise BadInput(
             f"{_location(mock)}: the mock returns {short_repr(result)}; expected {_RETURNS[kind]}"
         )
-
-    def _conceal(self, data: Any) -> Any:
-        """Replace the values of all Secrets so far, which reports and traces must not contain."""
-        for secret in self._tank.session.plane.objects("Secret"):
-            for value in secret.data.values():
-                with suppress(ValueError):
-                    self._secrets.add(b64decode(value).decode().strip())
-        values = sorted(self._secrets, key=lambda each: (-len(each), each))
-
-        def conceal(text: str) -> str:
-            for each in values:
-                text = text.replace(each, "<secret>") if len(each) >= MIN_SECRET_LENGTH else text
-            return text
-
-        return map_strings(data, conceal)
 
     def _state_text(self) -> str:
         return json.dumps(self._conceal(self._compared)) if has_mocks() else ""

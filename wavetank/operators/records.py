@@ -30,6 +30,7 @@ from wavetank.operators.request_text import (
     is_bookkeeping,
     is_kopf_state,
 )
+from wavetank.operators.secret_values import SecretValues
 from wavetank.operators.user_operations import UserOperation
 from wavetank.serve.discovery import served_kinds
 from wavetank.serve.fault_schedule import (
@@ -85,7 +86,8 @@ class RunRecords:
         self.made: CreatedByUid = FrozenMap()
         self.created: list[Any] = []
         self.changed: set[str] = set()
-        self.failures = Failures(clock)
+        self.conceal = SecretValues(session).conceal
+        self.failures = Failures(clock, self.conceal)
         self.rejected: dict[UserOperation, tuple[int, str]] = {}
         self.writes: list[float] = []
         self.crash_points: list[tuple[str, int]] = []

@@ -165,6 +165,7 @@ class _Supervisor:
             case "close", number if number in self._connections:
                 self._connections.pop(number).is_closed = True
             case "log", message, is_error, raised:
+                message, raised = self._tank.conceal([message, raised])
                 if len(self.warnings) < MAX_WARNINGS:
                     self.warnings.append(f"{message} {raised}".rstrip())
                 if raised or is_error:
@@ -207,6 +208,7 @@ class _Supervisor:
             self._connections[number].answer(error.answer)
 
     def _exit(self, reason: str) -> None:
+        reason = self._tank.conceal(reason)
         self.exit_reasons.append(reason)
         self._tank.tell(f"the operator exits: {reason}")
         self._tank.kill(RESTART_DELAY_S)

@@ -18,6 +18,7 @@ from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.process import isolation
 from wavetank.operators.process.container import Container, added_arguments, expand
 from wavetank.operators.process.hunt import ProcessHunt
+from wavetank.operators.process.pod import volume_path
 from wavetank.operators.process.webhook_routes import own_webhooks, service_ports
 from wavetank.serve.controller_selection import with_controllers
 from wavetank.serve.fault_schedule import USER, InjectedFault
@@ -86,6 +87,20 @@ def test_without_namespaces_paths_in_arguments_lead_to_the_volumes(tmp_path, mon
     tank = created(edited(tmp_path, ("19443", str(port))), arguments=[f"--port={port}"])
     data = tank.session.plane.object("ConfigMap", "system/home").data
     assert (data["image"], data.get("isolated")) == ("mine", None)
+
+
+@pytest.mark.slow
+def test_a_secret_in_the_log_is_not_quoted(config):
+    command = ["sh", "-c", 'echo "cannot log in with $SITE_PASSWORD"; exit 1']
+    hunt = ProcessHunt(command, with_controllers(config, "none"))
+    with pytest.raises(BadInput, match="cannot log in with <secret>"):
+        hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), ())
+
+
+@pytest.mark.parametrize("parts", [("../a", ""), ("/a", "b"), ("a", "/b"), ("a", "b/../../c")])
+def test_the_files_of_volumes_stay_in_the_temporary_folder(tmp_path, parts):
+    with pytest.raises(BadInput, match="must be relative"):
+        volume_path(tmp_path, *parts)
 
 
 def test_the_manager_is_found_by_its_role(config):

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from wavetank.operators.process.clock import Clock, UncontrollableError, start_on_clock
 from wavetank.serve.cluster import build_kubeconfig
+from wavetank.support.errors import BadInput
 from wavetank.support.interrupts import defer_interrupts
 from wavetank.support.processes import Process, run_program
 from wavetank.support.watchdog import release, watch
@@ -118,8 +119,9 @@ class ProcessGroup(Process):
         variables: Mapping[str, str] = {},
         inside: Callable[[], AbstractContextManager[None]] = nullcontext,
         namespace: str = "default",
+        conceal: Callable[[str], str] = str,
     ) -> None:
-        self._inside = inside
+        self._inside, self._conceal = inside, conceal
         self._environment = environment = isolated_environment(home, url, variables, namespace)
         words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
         super().__init__(name, words, home / "operator.log", env=environment)
@@ -127,6 +129,10 @@ class ProcessGroup(Process):
         self.clock = Clock(self, _NO_START_TIME)
         self._known: list[_Entry] = []
         self._scanned = 0.0
+
+    def error(self, problem: str) -> BadInput:
+        """Return an error with the end of the log, from which ``conceal`` has removed secrets."""
+        return BadInput(self._conceal(str(super().error(problem))))
 
     def prefer(self, variables: Mapping[str, str]) -> None:
         """Set those of the environment ``variables`` that have no value yet."""

@@ -55,6 +55,17 @@ def _token() -> bytes:
     return TokenIssuer().for_administrator().encode()
 
 
+def volume_path(home: Path, volume: str, within: str) -> Path:
+    """Return where a file of a volume is kept. Raises ``BadInput`` unless that is in ``home``."""
+    path = Path(volume, within)
+    if path.is_absolute() or ".." in path.parts:
+        raise BadInput(
+            f"volume {volume!r} of the operator: its name, its subPath and the paths of its items "
+            "must be relative, and must not contain '..'"
+        )
+    return home / "volumes" / path
+
+
 class OperatorPod:
     """The ``process`` that runs ``command``, and the ``listener`` that passes its requests on.
 
@@ -92,6 +103,7 @@ class OperatorPod:
             self.listener.url,
             variables=self._proxy,
             inside=self.namespaces.entered,
+            conceal=tank.conceal,
             namespace="default" if self._manager is None else self._manager.namespace,
         )
 
@@ -195,9 +207,7 @@ class OperatorPod:
 
     def _source(self, path: str) -> Path:
         volume, within = self._mounts[path]
-        if ".." in Path(within).parts or within.startswith("/"):
-            raise BadInput(f"the subPath of the mount at {path} must stay within its volume")
-        return self._home / "volumes" / volume / within
+        return volume_path(self._home, volume, within)
 
     def update_files(self) -> None:
         """Bring the mounted files up to date, as a kubelet does after a Secret has changed."""
@@ -212,14 +222,14 @@ class OperatorPod:
 
     def _write_files(self, container: Container) -> None:
         for volume in {volume for volume, _ in self._mounts.values()}:
-            folder, files = self._home / "volumes" / volume, self._files(container, volume)
+            files = self._files(container, volume)
             before, self._written[volume] = self._written.get(volume, {}), files
             for name in before.keys() - files.keys():
-                (folder / name).unlink(missing_ok=True)
+                volume_path(self._home, volume, name).unlink(missing_ok=True)
             for name, content in files.items() - before.items():
-                if ".." not in Path(name).parts and not name.startswith("/"):
-                    (folder / name).parent.mkdir(parents=True, exist_ok=True)
-                    (folder / name).write_bytes(content)
+                file = volume_path(self._home, volume, name)
+                file.parent.mkdir(parents=True, exist_ok=True)
+                file.write_bytes(content)
 
     def _files(self, container: Container, volume: str) -> Files:
         if volume == _CERTIFICATE:
