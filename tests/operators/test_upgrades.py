@@ -25,7 +25,7 @@ def test_a_restart_of_pods_is_reported_with_its_cause(tmp_path):
 @pytest.mark.slow
 def test_the_finalizer_of_the_old_version_must_go_too(tmp_path):
     hunt = upgrade_to(tmp_path, "new_finalizer")
-    assert "before the upgrade was tested" in hunt.go(Budget(steps=1), 0).doubts[0]
+    assert "before it tested the upgrade" in hunt.go(Budget(seconds=0), 0).doubts[0]
     tank = hunt.judged(scenario(hunt, "upgrades", "deletes Site"), ()).tank
     assert tank.broken == ("operator_eventually_removes_its_finalizer",)
 

@@ -34,7 +34,13 @@ from wavetank.operators.shrinking import shrink_candidates, symptoms_of
 from wavetank.operators.summary import Coverage
 from wavetank.operators.user_operations import GeneratedUser, User
 from wavetank.operators.volume_expansion import with_expansion
-from wavetank.serve.fault_schedule import FAILOVER, LEADER_LOSS, FaultSchedule, InjectedFault
+from wavetank.serve.fault_schedule import (
+    FAILOVER,
+    FAULT_TYPES,
+    LEADER_LOSS,
+    FaultSchedule,
+    InjectedFault,
+)
 
 MAX_SHRINK_RUNS = 60
 """Maximum number of runs spent on shrinking."""
@@ -90,7 +96,7 @@ class OperatorHunt:
         self.missing_rules: set[MissingRule] = set()
         self.skipped_fault = ""
         self.notes: dict[str, None] = {}
-        self._has_effects = self._is_screened = False
+        self.has_injected = self._has_effects = self._is_screened = False
         self.screening = Screening(self.user, self.oracle)
         self._first: OperatorRun | None = None
         self._order = SearchOrder(
@@ -126,6 +132,7 @@ class OperatorHunt:
         else:
             outcome = self.run(plan, given)
             is_decided = self.oracle.judge(plan, outcome)
+            self.has_injected |= bool(outcome.oddities) and not outcome.tank.skipped_fault
         self.undecided += not is_decided
         if plan.errands in self._order.operations:
             self.notes |= dict.fromkeys(outcome.tank.notes)
@@ -183,12 +190,20 @@ class OperatorHunt:
             tuple(self.refused),
             not self._has_effects and not interrupted,
             self._first.tank.never_found if self._first else (),
-            (*self.screening.doubts, *self._order.omissions()),
+            (*self.screening.doubts, *(() if found else self._shortfall())),
             self._coverage(),
             self._first,
             unanswered=tuple(self.unanswered),
             missing_rules=frozenset(self.missing_rules),
         )
+
+    def _shortfall(self) -> Iterator[str]:
+        """Yield why the runs so far are too few for a pass."""
+        wanted = {each.what for ways in FAULT_TYPES.values() for each in ways} - {*self.without}
+        if omitted := ", ".join(self._order.omissions()):
+            yield f"the hunt ended before it tested {omitted}; give it a larger budget"
+        elif wanted and not (self.has_injected or self.screening.doubts):
+            yield "no fault took effect; select others with --faults, or give it a larger budget"
 
     def _coverage(self) -> Coverage:
         faults, untested = self._order.single_faults, self.screening.untested
@@ -221,8 +236,14 @@ class OperatorHunt:
         return first_difference(outcome, self.run(plan, plan.oddities))
 
     def _is_spent(self, budget: Budget, began: float) -> bool:
-        late = budget.seconds is not None and time.perf_counter() - began > budget.seconds
-        return late or (budget.steps is not None and self.steps > budget.steps)
+        """Return whether to stop. Only a time limit cuts off the runs that a pass needs."""
+        if budget.seconds is not None and time.perf_counter() - began > budget.seconds:
+            return True
+        may_pass = self._has_effects and not (self.undecided or self.screening.doubts)
+        return self._has_done_enough(budget) and not (may_pass and any(self._order.omissions()))
+
+    def _has_done_enough(self, budget: Budget) -> bool:
+        return budget.steps is not None and self.steps > budget.steps
 
     # -- What the runs have tested ----------------------------------------------------------------
 

@@ -26,6 +26,10 @@ def _is_denial(operation: UserOperation, code: int) -> bool:
     return operation.method == "PATCH" and code in (400, 403, 422)
 
 
+def _is_declined(outcome: OperatorRun) -> bool:
+    return any(map(refuses_its_spec, custom_resources_in(outcome.tank.session.plane)))
+
+
 def refuse_incomplete_input(name: str, outcome: OperatorRun) -> None:
     """Raise ``BadInput`` if the user's operations or the manifests cannot be meant."""
     for operation, (code, error) in outcome.tank.rejected.items():
@@ -139,15 +143,15 @@ class Screening:
 
         def trouble(outcome: OperatorRun) -> str:
             tank = outcome.tank
-            if any(map(refuses_its_spec, custom_resources_in(tank.session.plane))):
+            if _is_declined(outcome):
                 return "the operator declines it in the status"
             if tank.awaited:
                 return f"the operator needs {format_names(tank.awaited)}"
             is_failing = tank.is_wrong or tank.recent_writes or self.oracle.doubts(outcome)
             return "the operator keeps failing on it" if operation.is_guess and is_failing else ""
 
-        if not (why := trouble(whole)) or (self.oracle.first and trouble(self.oracle.first)):
+        if not trouble(whole) or (self.oracle.first and trouble(self.oracle.first)):
             return ""
-        if why.endswith("status") and not whole.tank.failures.is_insisting:
+        if _is_declined(whole) and not whole.tank.failures.is_insisting:
             return trouble(self.oracle.fault_free(plan))
         return trouble(self.oracle.fault_free(self.oracle.fresh_plan(plan)))

@@ -15,7 +15,13 @@ from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.screening import Screening
 from wavetank.operators.upgrades import upgrade_scenarios
-from wavetank.operators.user_operations import GeneratedUser, Operations, Scenario, User
+from wavetank.operators.user_operations import (
+    GeneratedUser,
+    Operations,
+    Scenario,
+    User,
+    UserOperation,
+)
 from wavetank.serve.fault_schedule import (
     FAILOVER,
     HISTORY,
@@ -26,6 +32,7 @@ from wavetank.serve.fault_schedule import (
     InjectedFault,
     enumerate_single_faults,
 )
+from wavetank.serve.faults import absent_components
 from wavetank.support.round_robin import interleave
 
 Attempt = tuple[OperatorPlan, tuple[InjectedFault, ...] | None]
@@ -47,6 +54,13 @@ def aimed_stale_reads(tank: OperatorCluster) -> Iterator[InjectedFault]:
     for where in sorted(moments, key=lambda each: not each.startswith("DELETE")):
         for number in range(1, min(counts[HISTORY, where], MAX_OCCURRENCES) + 1):
             yield from (InjectedFault(HISTORY, where, number, what) for what in names)
+
+
+def _subject(operation: UserOperation) -> str:
+    """Return what the operation tests, if a pass needs one of its kind, and otherwise ""."""
+    if operation.method == "DELETE":
+        return "a deleted child" if operation.is_guess else "a deletion"
+    return {"PATCH": "an edit", UPGRADE.method: "the upgrade"}.get(operation.method, "")
 
 
 class SearchOrder:
@@ -82,9 +96,22 @@ class SearchOrder:
         return [each.operations for each in self.scenarios]
 
     def omissions(self) -> Iterator[str]:
-        """Yield what was explicitly asked for, but has not run."""
-        if self._has_upgrade and not any(UPGRADE in each for each in self.single_faults):
-            yield "the hunt ended before the upgrade was tested; give it a larger budget"
+        """Yield what a pass needs, and :meth:`attempts` has yet to reach."""
+        untested = self._screening.untested.keys()
+        usable = [each for each in self.operations if untested.isdisjoint(each)]
+        needed = dict.fromkeys(_subject(step) for each in usable for step in each)
+        done = {_subject(step) for each in usable if each in self.single_faults for step in each}
+        yield from (each for each in needed if each and each not in done)
+        tried = {fault.what for _, faults in self._tried for fault in faults or ()}
+        if any(self.single_faults.values()) and not tried:
+            yield "a fault"
+        if self._has_failover and FAILOVER.what not in tried:
+            yield "the failover"
+
+    @property
+    def _has_failover(self) -> bool:
+        faults = self.single_faults.get(self.scenarios[0].operations, ())
+        return any(each.what == FAILOVER.what for each in faults)
 
     def attempts(self, seed: int) -> Iterator[Attempt]:
         """Yield the first scenario, then its opening faults among the others, then all the rest."""
@@ -100,9 +127,7 @@ class SearchOrder:
         main = [each for each in self.scenarios[1:] if not each.is_minor]
         fault_free = (run for each in main for run in self._fault_free(seed, each))
         yield from islice(fault_free, int(self._has_upgrade))
-        has_failover = any(
-            f.what == FAILOVER.what for f in self.single_faults.get(first.operations, ())
-        )
+        has_failover = self._has_failover
         opening = islice(faults, max(creations, has_failover) * OPENING_FAULTS + has_failover)
         yield from interleave((opening, fault_free, fault_free))
         yield from self._untried(self._new_crashes(seed, main))
@@ -139,7 +164,8 @@ class SearchOrder:
             failover = InjectedFault(USER, "", len(plan.errands), FAILOVER.what)
             faults.insert(OPENING_FAULTS, failover)
         faults = [] if tank.is_wrong else faults
-        self.single_faults[plan.errands] = [f for f in faults if f.what not in self._without]
+        without = {*self._without, *absent_components(tank.session.plane)}
+        self.single_faults[plan.errands] = [f for f in faults if f.what not in without]
 
     def _fault_free(self, seed: int, scenario: Scenario) -> Iterator[Attempt]:
         """Yield a scenario without faults, then with the stale read that is most likely to harm."""

@@ -84,7 +84,8 @@ def test_the_fixed_operator_raises_no_alarm(capsys):
     options = [*BARE, "--patience", "0.5", "--runs", "4", "--no-save", "--format", "json"]
     assert main(["hunt", MANIFESTS, *options, "--operator", "--", *QUEUES, "--fixed"]) == 0
     result = json.loads(capsys.readouterr().out)
-    assert (result["runs"], result["counterexamples"], result["undecided"]) == (4, [], 0)
+    assert (result["counterexamples"], result["undecided"]) == ([], 0)
+    assert result["coverage"]["scenarios_tried"] == 4  # the least that a pass needs
 
 
 @pytest.mark.slow

@@ -109,7 +109,7 @@ class ProcessHunt(OperatorHunt):
 
     - ``patience``: the real seconds for which the operator must be idle in a wrong state.
     - ``limit``: the longest wait for it to become idle (default: four times that, at least 30 s).
-    - ``max_runs``: the number of runs after which the search stops.
+    - ``max_runs``: the number of runs after which the search stops, unless a pass needs more.
     - ``idle``: on simulated time, the seconds that pass at the end of one fault-free run.
     - ``old_command``: starts the previous version, from which upgrades are tested.
     - ``on_run``: called before each run, with what the hunt is doing.
@@ -230,9 +230,9 @@ class ProcessHunt(OperatorHunt):
             return bool(self._widened) and operations not in self._widened
         return self._phase == "shrinking"
 
-    def _is_spent(self, budget: Budget, began: float) -> bool:
+    def _has_done_enough(self, budget: Budget) -> bool:
         is_enough = self.max_runs is not None and self.runs >= self.max_runs
-        return is_enough or super()._is_spent(budget, began)
+        return is_enough or super()._has_done_enough(budget)
 
     # -- Confirmation -----------------------------------------------------------------------------
 

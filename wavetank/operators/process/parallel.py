@@ -33,6 +33,7 @@ class _Report:
     runs: int
     steps: int
     undecided: int
+    has_injected: bool
     refused: dict[str, None]
     unanswered: dict[str, None]
     notes: dict[str, None]
@@ -105,6 +106,7 @@ class ParallelProcessHunt(ProcessHunt):
             self.runs - runs,
             self.steps,
             self.undecided,
+            self.has_injected,
             self.refused,
             self.unanswered,
             self.notes,
@@ -126,6 +128,7 @@ class ParallelProcessHunt(ProcessHunt):
                 continue
             self.runs += report.runs
             self.steps += report.steps
+            self.has_injected |= report.has_injected
             self.refused |= report.refused
             self.unanswered |= report.unanswered
             self.notes |= report.notes
