@@ -34,7 +34,7 @@ def test_sarif_names_rule_file_and_line(capsys) -> None:
 def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:
     suite = Xml.fromstring(check(capsys, "--format", "junit"))
     assert (suite.get("tests"), suite.get("failures")) == ("1", "1")
-    (case,) = suite
+    (case,) = suite.findall("testcase")
     assert case.get("name") == "pdb-blocks-drain"
     assert "allows 0 disruptions" in (case.findtext("failure") or "")
 

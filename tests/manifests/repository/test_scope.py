@@ -142,6 +142,10 @@ def test_nothing_is_dropped_in_silence(kustomize, files):
     assert set(unread(read(files)).values()) - {"excluded"}
 
 
+def test_a_file_that_kubectl_ignores_is_listed():
+    assert unread(read({"shop.YAML": shop()})) == {"unused file shop.YAML": "excluded"}
+
+
 def test_a_manifest_may_be_named_like_values(helm):
     found = read(chart() | {"chart/values-api.yaml": shop()})
     assert replicas(found) == [{"default/chart-chart": 2}, {"default/shop": 2}]

@@ -130,6 +130,8 @@ class _Survey:
                 continue
             is_foreign = _OTHER_TOOL.search(f"/{path}") or _TEMPLATE_FILE.search(path)
             is_input = problem or is_foreign or path.endswith((*SUFFIXES, *FILE_NAMES))
+            if not is_input and path.lower().endswith(SUFFIXES):
+                self._leave_out(path, "kubectl reads only lower-case file extensions")
             if not is_input or os.path.abspath(path) in self.seen or not self._includes(path):
                 continue
             self.seen.add(os.path.abspath(path))
