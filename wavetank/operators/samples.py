@@ -1,4 +1,4 @@
-"""Reads kubebuilder's ``config/samples`` as its author means it."""
+"""Reads an operator's bundle, chart or kustomization, and ``samples`` as its author means it."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from pathlib import Path
 
 from wavetank.manifests.located_yaml import parse_documents
 from wavetank.manifests.read import Manifests, read_manifests
+from wavetank.manifests.repository.one_cluster import is_buildable, render_folders
 from wavetank.support.errors import BadInput
 from wavetank.support.input_files import MAX_FILE_BYTES, read_text
 
@@ -30,7 +31,14 @@ def read_with_samples(paths: Sequence[str], tell: Callable[[str], None]) -> Mani
             tell(f"{name}: the empty spec is read as {{}}")
         return text
 
-    return read_manifests(paths, edit=edit)
+    folders = [each for each in paths if Path(each).name != "samples" and is_buildable(Path(each))]
+    try:
+        rendered = render_folders(folders) if folders else []
+    except BadInput as error:
+        tell(f"the files are read without rendering: {error}")
+        folders, rendered = [], []
+    files = [each for each in paths if each not in folders]
+    return read_manifests(files, edit=edit, rendered=rendered)
 
 
 def _is_unlisted(file: Path) -> bool:

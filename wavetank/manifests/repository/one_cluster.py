@@ -29,11 +29,11 @@ def read_rendered(
     Raises ``BadInput`` if a part of one is skipped. Flux and Argo CD objects in other directories
     are followed if all of them can be, and otherwise count as kinds that are not modelled.
     """
-    folders = [each for each in paths if _is_buildable(Path(each))]
-    documents = _render(folders) if folders else []
+    folders = [each for each in paths if is_buildable(Path(each))]
+    documents = render_folders(folders) if folders else []
     if deploying := [each for each in paths if each not in folders and _deploys(Path(each))]:
         try:
-            documents += _render(deploying)
+            documents += render_folders(deploying)
             folders += deploying
         except BadInput as error:
             report_warning(f"Flux and Argo CD objects are not followed: {error}")
@@ -41,7 +41,7 @@ def read_rendered(
     return read_manifests(rest, is_read, excused, rendered=documents)
 
 
-def _is_buildable(folder: Path) -> bool:
+def is_buildable(folder: Path) -> bool:
     """Without a tool to build it, the files of a kustomization are read as they are."""
     with suppress(OSError):
         if any((folder / name).is_file() for name in FILE_NAMES):
@@ -58,7 +58,8 @@ def _deploys(folder: Path) -> bool:
     return False
 
 
-def _render(folders: Sequence[str]) -> list[Document]:
+def render_folders(folders: Sequence[str]) -> list[Document]:
+    """Return the objects that the folders deploy. Raises ``BadInput`` if a part is skipped."""
     repository = read_repository(folders, only_given=True)
     repository.require_manifests(folders)
     repository.require_one_environment(folders, "its rendered output")
