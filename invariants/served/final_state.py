@@ -53,6 +53,7 @@ _HISTORY_FIELD = re.compile(
 _BOOKKEEPING_ANNOTATION = re.compile(r"kopf|kubernetes\.io/|last-handled-configuration$")
 _REVISION_LABELS = ("pod-template-hash", "controller-revision-hash")
 """Labels with the hash of a pod template, which also depends on earlier name collisions."""
+_EXCERPT = 80
 _YEAR_S = 365 * 86400
 
 _OUTCOME_FIELDS = (
@@ -232,12 +233,22 @@ def describe_final_differences(
             elif path == "being deleted" and other:
                 lines.append(f"{name} is still being deleted, but is not in {other_run}")
             else:
+                one, other = _excerpt(one, other), _excerpt(other, one)
                 lines.append(f"{name}: {path} is {_show(other)} instead of {_show(one)}")
     yield from sorted(lines)
 
 
 def _times(count: int) -> str:
     return "once" if count == 1 else f"{count} times"
+
+
+def _excerpt(value: Any, other: Any) -> Any:
+    """Cut a long text, such as a script, down to where it first differs from the other."""
+    if not (isinstance(value, str) and isinstance(other, str)) or len(value) <= 2 * _EXCERPT:
+        return value
+    start = max(0, len(_shared_prefix(value, other)) - _EXCERPT // 2)
+    end = start + _EXCERPT
+    return "..." * (start > 0) + value[start:end] + "..." * (end < len(value))
 
 
 def _show(value: Any) -> str:

@@ -165,6 +165,8 @@ def test_edits_remove_entries_and_set_switches_but_leave_bootstrap_fields(tmp_pa
     ("conditions", "complaints"),
     [
         ({"Ready": True, "BackupReady": False}, []),
+        ({"Progressing": True}, ["Progressing=True"]),
+        ({"Progressing": True, "Available": True}, []),
         ({"BackupReady": False}, ["BackupReady=False"]),
         ({"ReleaseFailed": True, "NoError": True}, ["ReleaseFailed=True"]),
     ],

@@ -262,7 +262,11 @@ def run(options: argparse.Namespace) -> int:
     if is_process and options.operator:  # argparse took the first path for the option's value
         options.words.insert(0, options.operator)
     if options.operator is not None:
-        supported = ("invariant", "findings", *(["jobs"] if is_process else []))
+        supported = (
+            "invariant",
+            "findings",
+            *(["jobs"] if is_process or options.jobs == 1 else []),
+        )
         unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in supported]
         reject_options(options, "--operator", (*unsupported, "tour"))
         options.manifests, settings = _split_words(options.words)

@@ -148,10 +148,13 @@ class Failures:
         """Record an error that the operator has logged."""
         line = " ".join(line.split())
         key = _VARIABLE.sub("", line)
-        cut = self._conceal(_CONTEXT_FIELDS.sub("", line))
-        cut = f"{cut[:MAX_MESSAGE_LENGTH]}..." if len(cut) > MAX_MESSAGE_LENGTH else cut
         self._errors[key] = self._errors.pop(key, 0) + 1
-        self.last_error, self._lines[key] = cut, line
+        self.last_error, self._lines[key] = self.quote(line), line
+
+    def quote(self, line: str) -> str:
+        """Return a line of the log as reports show it."""
+        cut = self._conceal(_CONTEXT_FIELDS.sub("", line))
+        return f"{cut[:MAX_MESSAGE_LENGTH]}..." if len(cut) > MAX_MESSAGE_LENGTH else cut
 
     def follow_log(self) -> None:
         """Record the errors among the lines that the operator has printed since the last call."""

@@ -41,6 +41,7 @@ from wavetank.serve.fault_schedule import (
     FaultSchedule,
     InjectedFault,
 )
+from wavetank.serve.unenforced import uncalled_webhooks
 
 MAX_SHRINK_RUNS = 60
 """Maximum number of runs spent on shrinking."""
@@ -95,7 +96,9 @@ class OperatorHunt:
         self.unanswered: dict[str, None] = {}
         self.missing_rules: set[MissingRule] = set()
         self.skipped_fault = ""
-        self.notes: dict[str, None] = {}
+        self.notes = {
+            f"not tested: {text}": None for o in config.objects for text in uncalled_webhooks(o)
+        }
         self.has_injected = self._has_effects = self._is_screened = False
         self.screening = Screening(self.user, self.oracle)
         self._first: OperatorRun | None = None
@@ -173,6 +176,8 @@ class OperatorHunt:
                         known |= new | symptoms_of(last[1], name)
                 on_progress()
                 if len(found) >= findings or self._is_spent(budget, began):
+                    break
+                if self.screening.lacks_webhook:  # later findings would not be the operator's
                     break
             if last is not None:
                 differs = self.check_repeatable(*last)

@@ -20,6 +20,7 @@ from wavetank.model.apiserver.rbac import Access, Policy
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.operators.manager import MANAGER_ANNOTATION, WORKLOAD_KINDS, Manager, find_manager
+from wavetank.operators.nodes import with_room_for_samples
 from wavetank.operators.samples import read_with_samples
 from wavetank.serve.cluster import load_cluster_config
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
@@ -37,9 +38,11 @@ def load_operator_cluster(
     ``deployment`` chooses the manager: ``NAME[/CONTAINER]`` or ``none``. Raises ``BadInput``.
     """
     secrets: dict[str, Secret] = {}
+    own_nodes: list[Any] = []
 
     def read(paths: Sequence[str]) -> Manifests:
         manifests = as_installed(read_with_samples(paths, tell))
+        own_nodes.extend(manifests.of_kind("Node"))
         if deployment is not None:
             manifests = evolve(manifests, objects=_with_choice(manifests.objects, deployment))
         if (manager := find_manager(manifests.objects)) is None:
@@ -53,6 +56,8 @@ def load_operator_cluster(
         return manifests
 
     config = load_cluster_config(paths, feature_gates, read)
+    if paths and not own_nodes:
+        config = with_room_for_samples(config)
     objects = [
         evolve(each, data=secrets.pop(key_of(each)).data)
         if isinstance(each, Secret) and key_of(each) in secrets

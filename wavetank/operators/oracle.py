@@ -117,7 +117,7 @@ class Oracle:
                 f"cannot {attempt}" if attempt else f"cannot connect: {failures.last_error}"
             )
         elif failures.errors and not _is_cut_off(outcome):
-            found.append(f"ends with an error: {failures.last_error}")
+            found.append(f"ends with an error: {failures.quote(failures.errors[-1])}")
         elif failures.is_backing_off and not _is_cut_off(outcome):
             found.append("keeps retrying with growing delays, as after an error")
         return [f"the operator {each}" for each in found]

@@ -111,7 +111,10 @@ def _blocking(data: dict[str, Any]) -> list[dict[str, Any]]:
 def describe_missing_rules(missing: Iterable[MissingRule]) -> Iterator[str]:
     """Yield lines of text, with the rules as YAML for the ``rules`` of a role."""
     verbs: dict[tuple[bool, bool], dict[tuple[str, str], set[str]]] = {}
-    for each in sorted(missing):
+    rules_needed = set(missing)
+    for each in sorted(rules_needed):
+        if each.namespace and each._replace(namespace="") in rules_needed:
+            continue  # the ClusterRole's rule covers it
         rules = verbs.setdefault((each.is_for_owners, not each.namespace), {})
         rules.setdefault((each.group, each.resource), set()).add(each.verb)
     for (is_for_owners, is_cluster_wide), rules in verbs.items():

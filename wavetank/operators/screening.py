@@ -18,6 +18,7 @@ from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.request_text import format_names
 from wavetank.operators.status import custom_resources_in, refuses_its_spec
 from wavetank.operators.user_operations import GeneratedUser, User, UserOperation
+from wavetank.serve.unenforced import uncalled_webhooks
 from wavetank.support.errors import BadInput
 
 
@@ -71,12 +72,14 @@ class Screening:
 
     - ``doubts``: the signs that the operator does not work even without faults.
     - ``untested``: the generated operations that test nothing, each with the reason.
+    - ``lacks_webhook``: whether the operator may fail only because its pods are not mutated.
     """
 
     def __init__(self, user: User, oracle: Oracle) -> None:
         self.user, self.oracle = user, oracle
         self.doubts: dict[str, None] = {}
         self.untested: dict[UserOperation, str] = {}
+        self.lacks_webhook = False
 
     def note_doubts(self, plan: OperatorPlan, *, is_first: bool) -> None:
         """Note what keeps the plan's fault-free run from being a pass."""
@@ -90,6 +93,10 @@ class Screening:
         if is_first or not self.doubts:
             after = "" if is_first else f" after a user {plan.errands[-1].words}"
             self.doubts |= dict.fromkeys(f"without faults{after}, {each}" for each in doubts)
+        for obj in outcome.tank.config.objects if is_first and doubts else ():
+            for text in uncalled_webhooks(obj) if obj.kind.startswith("Mutating") else ():
+                self.doubts[f"the cause may be a limit of wavetank: {text}"] = None
+                self.lacks_webhook = True
         for each, (_, error) in outcome.tank.rejected.items():
             self.doubts[f"without faults, a user {each.words} and gets {error}"] = None
 

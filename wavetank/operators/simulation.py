@@ -74,6 +74,7 @@ class OperatorSimulation(OperatorCluster):
     - ``down``: if it is not, the seconds until its restart.
     - ``is_over``: whether the run has ended.
     - ``pod_names``: the pods that the replicas of an operator process stand for.
+    - ``needs_tls``: whether their kubeconfig has an HTTPS address.
     - ``stop``: called when the operator is killed, and when the run ends.
     """
 
@@ -97,6 +98,7 @@ class OperatorSimulation(OperatorCluster):
         self._has_turn = False
         self._looks = 0
         self.pod_names: set[str] = set()
+        self.needs_tls = False
         self.is_old = UPGRADE in errands
         self._before_upgrade: ControlPlane | None = None
         self._grown_claims: set[str] = set()

@@ -15,6 +15,7 @@ _GOOD_CONDITION = re.compile("Ready|Available|Healthy|Reconciled|ReconcileSucces
 _PART_CONDITION = re.compile(r"\w+(?<!Not)(Ready|Available)")
 """These count only without an overall condition, because the part may be optional."""
 _BAD_CONDITION = re.compile(r"(?!No[A-Zt])\w*(Degraded|Failed|Failure|Error|Stalled)")
+_UNFINISHED = re.compile(r"(Progressing|Reconciling)=True(?!.*(Available|Complete|Succe))")
 _PHASE_FIELDS = ("phase", "state", "status")
 _GOOD_PHASE = re.compile("ready|running|available|healthy|active", re.IGNORECASE)
 _BAD_PHASE = re.compile(
@@ -70,7 +71,10 @@ def complaints_of(resource: CustomResource) -> list[str]:
     spec = _fields(resource.spec)
     if is_at_rest(resource) or any(spec.get(each) == 0 for each in _SIZE_FIELDS):
         return []
-    return [words for words, is_good in statements_of(resource) if is_good is False]
+    statements = dict(statements_of(resource))
+    if set(statements.values()) == {None}:  # beside Available=True, Progressing=True is normal
+        return [words for words in statements if _UNFINISHED.match(words)]
+    return [words for words, is_good in statements.items() if is_good is False]
 
 
 def is_ready(resource: CustomResource) -> bool:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from attrs import frozen
 
 from wavetank.invariants.served.final_state import object_name
+from wavetank.model.api.objects import encode_object
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.request_text import format_names
 from wavetank.operators.status import custom_resources_in, statements_of
@@ -17,7 +18,16 @@ MAX_LISTED = 12
 def _pending_pods(tank: OperatorCluster) -> Iterator[str]:
     for pod in tank.session.plane.stored_objects("Pod"):
         if pod.status.phase == "Pending":
-            yield f"{object_name(pod)}{'' if pod.spec.node_name else ', which fits no node'}"
+            status = encode_object(pod)["status"]
+            containers = (
+                *status.get("initContainerStatuses", ()),
+                *status.get("containerStatuses", ()),
+            )
+            causes = [each.get("state", {}).get("waiting", {}) for each in containers]
+            cause = next(filter(None, causes or status.get("conditions", ())), {})
+            why = cause.get("message") or cause.get("reason")
+            where = "" if pod.spec.node_name else ", which fits no node"
+            yield f"{object_name(pod)}{where}{f' ({why})' if why else ''}"
 
 
 @frozen

@@ -30,6 +30,8 @@ TAIL_LINES, TAIL_WIDTH = 5, 300
 KILL_TIMEOUT = 10
 """Seconds to wait for a killed program to exit."""
 
+_STACK_FRAME = re.compile(r"\s+at \S")
+"""Node and Java print these after the message of an exception."""
 _GO_PANIC = re.compile(r"(panic|fatal error): ")
 
 _running: set[Process] = set()
@@ -223,7 +225,7 @@ def _error(name: str, problem: str, output: str) -> BadInput:
     panics = [line for line in lines[:-TAIL_LINES] if _GO_PANIC.match(line)]
     if panics:  # the lines after it are a stack trace
         return BadInput(f"{name} {problem}: {panics[-1][:TAIL_WIDTH]}")
-    lines = lines[-TAIL_LINES:]
+    lines = [line for line in lines if not _STACK_FRAME.match(line)][-TAIL_LINES:]
     tail = "".join(f"\n  {line[:TAIL_WIDTH]}" for line in lines)
     return BadInput(
         f"{name} {problem}; " + (f"its log ends with:{tail}" if tail else "its log is empty")

@@ -28,12 +28,14 @@ from wavetank.operators.process.container import (
     expand,
     flag_name,
 )
-from wavetank.operators.process.group import ProcessGroup
+from wavetank.operators.process.group import ProcessGroup, kubeconfig_in
 from wavetank.operators.process.isolation import Namespaces
 from wavetank.operators.process.listener import Listener
 from wavetank.operators.process.proxy import attach_proxy
+from wavetank.operators.process.volume_files import replace_files, write_in_place
 from wavetank.operators.process.webhook_routes import own_webhooks, service_names
 from wavetank.operators.simulation import OperatorSimulation
+from wavetank.serve.credentials import build_kubeconfig
 from wavetank.serve.faults import OTHER_CLIENT
 from wavetank.serve.server import HOST
 from wavetank.serve.tokens import TokenIssuer
@@ -131,6 +133,8 @@ class OperatorPod:
             self.namespaces.set_hostname(self._name)
         if CERTIFICATE_FOLDER in self._mounts:
             variables["TMPDIR"] = self._temporary_folder()
+        if self._tank.needs_tls:
+            self._write_tls_kubeconfig()
         self.process.configure(arguments, variables | self._proxy)
         self.process.start(now)
 
@@ -205,6 +209,15 @@ class OperatorPod:
                 "without namespaces"
             ) from None
 
+    def _write_tls_kubeconfig(self) -> None:
+        config = build_kubeconfig(
+            self.listener.url.replace("http:", "https:"),
+            authority=certificates.authority_pem().decode(),
+            token=_token().decode(),
+            namespace="default" if self._manager is None else self._manager.namespace,
+        )
+        kubeconfig_in(self._home).write_text(json_text(config), encoding="utf-8")
+
     def _source(self, path: str) -> Path:
         volume, within = self._mounts[path]
         return volume_path(self._home, volume, within)
@@ -224,12 +237,12 @@ class OperatorPod:
         for volume in {volume for volume, _ in self._mounts.values()}:
             files = self._files(container, volume)
             before, self._written[volume] = self._written.get(volume, {}), files
-            for name in before.keys() - files.keys():
-                volume_path(self._home, volume, name).unlink(missing_ok=True)
-            for name, content in files.items() - before.items():
-                file = volume_path(self._home, volume, name)
-                file.parent.mkdir(parents=True, exist_ok=True)
-                file.write_bytes(content)
+            if files != before:
+                for name in files:
+                    volume_path(self._home, volume, name)  # raises if it leaves the volume
+                has_sub_path = any(v == volume and within for v, within in self._mounts.values())
+                write = write_in_place if has_sub_path else replace_files
+                write(volume_path(self._home, volume, ""), files)
 
     def _files(self, container: Container, volume: str) -> Files:
         if volume == _CERTIFICATE:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
 from wavetank.operators.interface import OperatorRun
+from wavetank.operators.process.certificates import can_issue
 from wavetank.operators.process.clock import UncontrollableError, go_binary
 from wavetank.operators.process.replicas import ReplicaSimulation, SimulatedTimeReplicas
 from wavetank.operators.process.simulation import ProcessSimulation, Waiting
@@ -17,6 +19,8 @@ from wavetank.serve.fault_schedule import FaultSchedule
 from wavetank.support.errors import BadInput
 from wavetank.support.platforms import require_posix
 from wavetank.support.watchdog import watched_folder
+
+_ABOUT_TLS = re.compile(rb"(?i)protocol|ssl|\btls|https(?!://)|certificate.authority")
 
 
 class ProcessRunner:
@@ -34,7 +38,7 @@ class ProcessRunner:
         self.command, self.waiting = tuple(command), waiting
         self.old_command = tuple(old_command)
         self.longest_pause = 0.0
-        self._has_run = False
+        self._has_run = self._needs_tls = False
         self.why_real_time = ""
         try:
             for program in (self.command[0], *old_command[:1]):
@@ -63,22 +67,34 @@ class ProcessRunner:
             tank = simulation(
                 config, errands, fate, self.waiting, self.name, self.command, home, self.old_command
             )
-            tank.pod.on_start = self._announce
+            tank.pod.on_start, tank.needs_tls = self._announce, self._needs_tls
             try:
                 tank.play()
+                if not self._has_run:
+                    _require_work(tank)
             except UncontrollableError as error:
                 if self._has_run or fate.counts:
                     raise BadInput(f"{self.name}: {error}") from None
                 self.why_real_time = str(error)
                 return self.run(config, errands, fate)
-            if not self._has_run:
-                _require_work(tank)
+            except BadInput:
+                if not self._may_need_tls(tank):
+                    raise
+                self._needs_tls = True
+                fate = FaultSchedule(fate.seed, fate.given, without=fate.without)
+                return self.run(config, errands, fate)
         self._has_run = True
         if not fate.struck:
             self.longest_pause = max(self.longest_pause, tank.longest_pause)
         return OperatorRun(
             tank, tuple(errands), tuple(fate.struck), tuple(tank.log), (), tuple(tank.exits)
         )
+
+    def _may_need_tls(self, tank: ProcessSimulation) -> bool:
+        """Return whether the first run may have failed because a client refuses plain HTTP."""
+        if self._has_run or self._needs_tls or not (self.why_real_time and can_issue()):
+            return False
+        return bool(_ABOUT_TLS.search(tank.process.log_from(0)))
 
 
 def _require_work(tank: ProcessSimulation) -> None:
