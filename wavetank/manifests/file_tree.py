@@ -27,6 +27,7 @@ class FileTree:
         self.replaced = replaced or {}
         self._added: dict[str, set[str]] = {}
         self._real: dict[str, str] = {}
+        self._contents: dict[str, bytes] = {}
         for path in (path for path, content in self.replaced.items() if content is not None):
             while (parent := os.path.dirname(path)) != path:
                 self._added.setdefault(parent, set()).add(os.path.basename(path))
@@ -64,7 +65,9 @@ class FileTree:
     def read(self, path: str) -> bytes:
         """Return a file's content. Raises ``BadInput``."""
         if (real := self.resolve(path)) not in self.replaced:
-            return read_bytes(Path(real if self.replaced else path))
+            if real not in self._contents:
+                self._contents[real] = read_bytes(Path(real if self.replaced else path))
+            return self._contents[real]
         if isinstance(content := self.replaced[real], bytes):
             return content
         raise BadInput(f"{path}: cannot be read: No such file or directory")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import cache
 from typing import Any
 
 from attrs import evolve
@@ -37,10 +38,13 @@ class _LazyRenderer(Renderer):
         super().__init__(options, on_progress)
         self.is_wanted: Callable[[str], bool] = lambda key: False
         self.seen, self.random, self.again = set[str](), set[str](), set[str]()
+        self._deploys, self._digest = cache(_DEPLOYS.search), cache(digest_of)
 
     def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
-        if command[0] == "helm" and not any(map(_DEPLOYS.search, files.values())):
-            key = digest_of(*command, *(part for each in sorted(files.items()) for part in each))
+        if command[0] == "helm" and not any(map(self._deploys, files.values())):
+            key = digest_of(
+                *command, "".join(self._digest(*each) for each in sorted(files.items()))
+            )
             self.seen.add(key)
             if not self.is_wanted(key):
                 raise NotRendered("it is unchanged", key, Obstacle.EXCLUDED)

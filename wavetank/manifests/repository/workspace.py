@@ -36,6 +36,7 @@ class Workspace:
     renderer: Renderer
     files: list[str] = field(factory=list)
     passed_over: list[str] = field(factory=list)
+    _listings: dict[str, list[tuple[str, str]]] = field(factory=dict, init=False)
 
     def shown(self, path: str) -> str:
         """Return a path as reports print it: relative, unless the user's paths are absolute."""
@@ -52,7 +53,9 @@ class Workspace:
 
     def files_below(self, folder: str) -> Iterator[str]:
         """Yield all files below a directory. Raises ``BadInput`` for what cannot be read."""
-        for path, problem in self.tree.walk(folder):
+        if folder not in self._listings:
+            self._listings[folder] = list(self.tree.walk(folder))
+        for path, problem in self._listings[folder]:
             if problem:
                 raise BadInput(f"{self.shown(path)}: cannot be read: {problem}")
             self.within(folder, path[len(folder) :].lstrip("/"))  # it may be a symbolic link
