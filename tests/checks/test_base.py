@@ -11,7 +11,7 @@ from markdown_it import MarkdownIt
 
 from tests.checks.small_inputs import budget
 from tests.checks.test_upgrades import READS, TIERED, TWO_LABELS, settings
-from tests.checks.upgrade_inputs import obj, service, template, workload
+from tests.checks.upgrade_inputs import claim, obj, service, template, workload
 from wavetank.cli import main
 
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
@@ -357,3 +357,24 @@ def test_the_summary_names_the_changed_objects_and_a_rename(run):
 def test_a_repaired_chart_is_said_to_have_no_upgrade(judge):
     broken = chart("web") | {"k8s/web/templates/all.yaml": "{{ end }}"}
     assert judge(broken, chart("web", idle()))[2]["repaired"] == ["chart k8s/web"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("old", "severity"), [([settings()], "warning"), ([idle()], "error")])
+def test_a_volume_that_may_block_a_rollout_does_not_fail_the_first_install(old, severity, judge):
+    web = mounting({"persistentVolumeClaim": {"claimName": "data"}}, {})
+    web["spec"]["replicas"] = 1
+    found = judge(old, [web, claim(accessModes=["ReadWriteOnce"])])[1]
+    assert found == {"rollout-blocked-by-volume": severity}
+
+
+@needs_helm
+@pytest.mark.parametrize(("source", "unread"), [({"chart": "db"}, 0), ({"path": "db"}, 1)])
+def test_an_unchanged_chart_is_rendered_if_it_may_deploy_local_files(source, unread, judge):
+    def web(tag):
+        return chart("web", idle(image=f"web:{tag}", args=[f"--release={tag}"]))
+
+    spec = {"source": {**source, "repoURL": "https://example.com/db", "helm": {}}}
+    apps = chart("apps", obj("Application", "db", "argoproj.io/v1alpha1", spec=spec))
+    code, _, change = judge(apps | web("v1"), web("v2"))
+    assert (code, len(change["untouched"])) == (0, unread)

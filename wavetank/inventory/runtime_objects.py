@@ -106,17 +106,21 @@ def creators_of(manifests: Manifests, kind: str, namespace: str) -> list[Workloa
 
 def creating_jobs(manifests: Manifests, title: str) -> list[Workload]:
     """Return the Jobs and CronJobs that may create the object, and whose setup names it."""
-    kind, _, key = title.partition(" ")
-    namespace, _, name = key.partition("/")
+    return _jobs_by_created_object(manifests).get(title, [])
 
-    def names(job: Workload) -> Iterator[str]:
-        yield from _CREATED_NAME.findall(_settings(manifests, job))
-        for rule in policy_of(manifests).rules_for(user_of(job), namespace):
-            if _plural(kind) in (rule.get("resources") or ()):
-                yield from rule.get("resourceNames") or ()
 
-    creators = creators_of(manifests, kind, namespace)
-    return [each for each in creators if "Job" in each.kind and name in names(each)]
+@once
+def _jobs_by_created_object(manifests: Manifests) -> dict[str, list[Workload]]:
+    found: dict[str, list[Workload]] = {}
+    for (kind, namespace), creators in _creators(manifests).items():
+        for job in (each for each in creators if "Job" in each.kind):
+            names = set(_CREATED_NAME.findall(_settings(manifests, job)))
+            for rule in policy_of(manifests).rules_for(user_of(job), namespace):
+                if _plural(kind) in (rule.get("resources") or ()):
+                    names.update(rule.get("resourceNames") or ())
+            for name in names:
+                found.setdefault(f"{kind} {namespace}/{name}", []).append(job)
+    return found
 
 
 def _settings(manifests: Manifests, workload: Workload) -> str:

@@ -9,6 +9,7 @@ from attrs import evolve
 
 from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
 from wavetank.checks.locations import WORKLOAD_FIELDS, object_index
+from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
 from wavetank.checks.runner import CheckResult
 from wavetank.inventory.generated_secrets import generated_secrets, is_unmounted
 from wavetank.inventory.suppliers import THE_CLUSTER, declared_names, find_supplier
@@ -113,6 +114,9 @@ class Baseline:
         ``changed``: the objects and unread releases that the change touches.
         """
         is_running = finding.about in self._declared
+        if finding.is_a(VOLUME_BLOCKS_ROLLOUT) and not (is_running or self._new.of_kind("Node")):
+            # The install works, and the cluster may have no second node for a later rollout.
+            return evolve(finding, weight=Severity.WARNING)
         stops = finding.type.is_blocking or (is_running and finding.type.id in REGRESSIONS)
         if not stops or finding.is_conditional or finding.about_nodes or finding.undecided:
             return finding

@@ -18,6 +18,8 @@ MIN_LIKENESS = 0.6
 _ROUTINE_FIELD = re.compile(r"\.image$|(helm\.sh/chart|kubernetes\.io/version)$|\.checksum[/-]")
 """The fields of a new version that no other release can depend on."""
 
+_SETTING = re.compile(r"\.(value|(args|command)\[\d+])$")
+
 
 @frozen(eq=False)
 class Pair:
@@ -73,7 +75,7 @@ class Pair:
 
     @cached_property
     def is_routine(self) -> bool:
-        """Whether nothing changes but images, variables with their tags, and version labels."""
+        """Whether nothing changes but images, their tags in settings, and version labels."""
         old, new = ({each.name for each in env.releases} for env in (self.old, self.new))
         if self.added or self.removed or old != new:
             return False
@@ -82,7 +84,8 @@ class Pair:
         images = ((str(a), str(b)) for path, a, b in edits if path.endswith(".image"))
         tags = [(a.rpartition(":")[2], b.rpartition(":")[2]) for a, b in images]
         return all(
-            _ROUTINE_FIELD.search(path) or (path.endswith(".value") and (a, b) in tags)
+            _ROUTINE_FIELD.search(path)
+            or (_SETTING.search(path) and any(str(a).replace(*tag) == b for tag in tags))
             for path, a, b in edits
         )
 

@@ -25,7 +25,17 @@ from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.unread import Obstacle, Unread
 
 _DEPLOYS = re.compile(rb"toolkit\.fluxcd\.io/v|kind\W+Application")
+_CHART_SOURCE = re.compile(rb"(?s)\bsource:(.*?)\b(?:helm|destination):")
 _RANDOM = re.compile(rb"\{\{[^}]*\b(rand[A-Z]|gen[A-Z]|uuidv4|now\b|htpasswd|bcrypt)")
+
+
+def _may_deploy_local_files(template: bytes) -> bool:
+    """An Application whose only source is a chart repository reads nothing of this repository."""
+    if not (count := len(_DEPLOYS.findall(template))):
+        return False
+    sources = [each for each in _CHART_SOURCE.findall(template) if re.search(rb'\bchart[:"]', each)]
+    is_local = any(re.search(rb"(?i)path|\bif\b", each) for each in sources)
+    return is_local or len(sources) != count or b"sources:" in template
 
 
 class _LazyRenderer(Renderer):
@@ -38,7 +48,7 @@ class _LazyRenderer(Renderer):
         super().__init__(options, on_progress)
         self.is_wanted: Callable[[str], bool] = lambda key: False
         self.seen, self.random, self.again = set[str](), set[str](), set[str]()
-        self._deploys, self._digest = cache(_DEPLOYS.search), cache(digest_of)
+        self._deploys, self._digest = cache(_may_deploy_local_files), cache(digest_of)
 
     def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
         if command[0] == "helm" and not any(map(self._deploys, files.values())):
