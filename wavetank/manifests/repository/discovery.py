@@ -33,6 +33,7 @@ from wavetank.manifests.repository.kustomize import FILE_NAMES, Build
 from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
 from wavetank.manifests.repository.substitution import substitute_known
+from wavetank.manifests.repository.unopened import empty_submodules, packaged_chart_name
 from wavetank.manifests.repository.workspace import Draft, Workspace
 from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.support.bundled_files import resolve_bundled
@@ -129,6 +130,8 @@ class _Survey:
             if any(path.startswith(c) and is_part_of_chart(self.space, c, path) for c in charts):
                 continue
             is_foreign = _OTHER_TOOL.search(f"/{path}") or _TEMPLATE_FILE.search(path)
+            if path.endswith(".tgz") and self._includes(path):
+                self._add_archive(path, charts)
             is_input = problem or is_foreign or path.endswith((*SUFFIXES, *FILE_NAMES))
             if not is_input and path.lower().endswith(SUFFIXES):
                 self._leave_out(path, "kubectl reads only lower-case file extensions")
@@ -140,6 +143,18 @@ class _Survey:
                 self.unread.append(Unread.of_error(path, error))
             elif not self.add_marker(path):
                 (self.foreign if is_foreign else self.space.files).append(path)
+        for path in filter(self._includes, empty_submodules(self.space, top)):
+            fix = "run `git submodule update --init`, or --exclude it"
+            place = SourceLocation(path, 1, 1)
+            self.unread.append(Unread(f"submodule {path}", "it is not checked out", place, fix))
+
+    def _add_archive(self, path: str, charts: Sequence[str]) -> None:
+        name = packaged_chart_name(self._content(path))
+        if any(name == os.path.basename(self.real(each or ".")) for each in charts):
+            self._leave_out(path, "it is a package of a chart whose source is checked")
+        elif name:
+            place, fix = SourceLocation(path, 1, 1), "unpack it, or --exclude it"
+            self.unread.append(Unread(f"chart {path}", "it is packaged", place, fix))
 
     def _includes(self, path: str) -> bool:
         if is_excluded := self.space.excludes(path):
