@@ -73,8 +73,8 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
             "--runs",
             type=positive_int,
             metavar="N",
-            help="With a COMMAND or --real, stop after N runs "
-            f"(default for a COMMAND: after {DEFAULT_PROCESS_BUDGET})",
+            help="With a COMMAND or --real, stop after N runs, unless an operator needs more to "
+            f"pass (default for a COMMAND: after {DEFAULT_PROCESS_BUDGET})",
         )
         add(
             "--idle",

@@ -43,6 +43,8 @@ def load_operator_cluster(
     def read(paths: Sequence[str]) -> Manifests:
         manifests = as_installed(read_with_samples(paths, tell))
         own_nodes.extend(manifests.of_kind("Node"))
+        for note in _undefined_samples(manifests):
+            tell(note)
         if deployment is not None:
             manifests = evolve(manifests, objects=_with_choice(manifests.objects, deployment))
         if (manager := find_manager(manifests.objects)) is None:
@@ -65,6 +67,17 @@ def load_operator_cluster(
         for each in config.objects
     ]
     return evolve(config, objects=(*objects, *secrets.values()))
+
+
+def _undefined_samples(manifests: Manifests) -> Iterator[str]:
+    """Yield a line for each resource that has the API group of a CRD, but the kind of none."""
+    specs = [each.spec for each in manifests.of_kind(CustomResourceDefinition.kind)]
+    for each in manifests.resources:
+        group = each.data["apiVersion"].rpartition("/")[0]
+        kinds = [spec.names.kind for spec in specs if spec.group == group]
+        if kinds and each.kind not in kinds:
+            hint = did_you_mean(each.kind, kinds)
+            yield f"not tested: {each.title}, because no CRD defines its kind{hint}"
 
 
 def _with_choice(objects: Sequence[Any], choice: str) -> tuple[Any, ...]:

@@ -103,6 +103,13 @@ def test_the_files_of_volumes_stay_in_the_temporary_folder(tmp_path, parts):
         volume_path(tmp_path, *parts)
 
 
+def test_a_sample_without_a_definition_is_named(tmp_path):
+    sample, notes = tmp_path / "sample.yaml", []
+    sample.write_text("{apiVersion: example.com/v1, kind: Sites, metadata: {name: a}}")
+    load_operator_cluster([str(BUNDLE), str(sample)], tell=notes.append)
+    assert notes[0].startswith("not tested: Sites default/a") and "mean 'Site'" in notes[0]
+
+
 def test_the_manager_is_found_by_its_role(config):
     manager = manager_of(config)
     assert (manager.title, manager.container["name"]) == ("Deployment system/sites", "manager")
