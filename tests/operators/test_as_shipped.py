@@ -13,6 +13,7 @@ from wavetank.operators.permissions import MissingRule, describe_missing_rules
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.process.hunt import ProcessHunt
 from wavetank.operators.process.volume_files import replace_files
+from wavetank.operators.python_pod import pod_settings
 from wavetank.operators.summary import Coverage
 from wavetank.operators.user_operations import custom_resources_of
 from wavetank.serve.controller_selection import with_controllers
@@ -28,6 +29,32 @@ webhooks:
     sideEffects: None
     clientConfig: {service: {namespace: default, name: hook}}
     rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+"""
+MANAGER = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: operator, namespace: default}
+spec:
+  selector: {matchLabels: {app: operator}}
+  template:
+    metadata: {labels: {app: operator}}
+    spec:
+      containers:
+        - name: operator
+          image: operator
+          args: [run, --namespace=$(OWN)]
+          env: [{name: OWN, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: operator}
+rules: [{apiGroups: ["", example.com], resources: ["*"], verbs: ["*"]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: operator}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: operator}
+subjects: [{kind: ServiceAccount, name: default, namespace: default}]
 """
 HTTPS_CLIENT = """
 import base64, http.client, json, os, ssl, sys, time
@@ -95,6 +122,20 @@ def test_a_client_that_refuses_plain_http_gets_https():
     hunt = ProcessHunt([sys.executable, "-S", "-c", HTTPS_CLIENT], config, patience=0.2)
     tank = hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), ()).tank
     assert [each.metadata.name for each in tank.created] == ["secure"]
+
+
+@pytest.mark.slow
+def test_a_python_operator_gets_the_settings_of_its_pod(tmp_path):
+    (path := tmp_path / "manager.yaml").write_text(MANAGER)
+    source = """
+    from os import environ
+    def reconcile(site):  # as if it chose between load_incluster_config and load_kube_config
+        ask("POST", MAPS, child(site, "{OWN}-{KUBERNETES_SERVICE_PORT}".format_map(environ)))
+    """
+    hunt = hunt_for(tmp_path, source, EXAMPLES, path)
+    tank = after_creation(hunt).tank
+    assert [each.metadata.name for each in tank.created] == ["default-6443"]
+    assert pod_settings(hunt.program, tank.config, tank.session.plane).watched == ["default"]
 
 
 def test_a_reader_of_a_volume_never_sees_a_file_change(tmp_path):

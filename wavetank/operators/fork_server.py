@@ -23,6 +23,7 @@ from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.mocks import HTTP, has_mocks
 from wavetank.operators.process.group import sleeping_members
 from wavetank.operators.program import OperatorProgram
+from wavetank.operators.python_pod import PodSettings
 from wavetank.operators.sandbox.channel import Channel
 from wavetank.operators.sandbox.libraries import Imports
 from wavetank.operators.sandbox.network import HOST, PORT
@@ -73,7 +74,7 @@ class ForkServer:
         folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
         kubeconfig, namespace = folder / "kubeconfig", folder / "namespace"
         kubeconfig.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), "utf-8")
-        namespace.write_text("default", "utf-8")
+        self.program, self._namespace_file = program, namespace
         inherited = {
             k: v for k, v in os.environ.items() if not k.upper().startswith(_REMOVED_VARIABLES)
         }
@@ -110,11 +111,12 @@ class ForkServer:
         )
         self.channel.send(program.name, path and str(path.resolve()), BEGINS, str(namespace))
 
-    def fork(self, now: float, seed: str) -> None:
+    def fork(self, now: float, seed: str, pod: PodSettings) -> None:
         """Start an operator process at the simulated time ``now``."""
         libraries, self.libraries = self.libraries, []
         self._blocked = 0.0
-        self.channel.send(now, seed, libraries, has_mocks(HTTP))
+        self._namespace_file.write_text(pod.namespace, "utf-8")
+        self.channel.send(now, seed, libraries, has_mocks(HTTP), pod.variables, pod.watched)
 
     def receive(self) -> Any:
         """Return the next message. Raises ``BadInput`` if none comes."""

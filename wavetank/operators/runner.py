@@ -23,6 +23,7 @@ from wavetank.operators.interface import OperatorRunner
 from wavetank.operators.lifecycle import UPGRADE
 from wavetank.operators.mock_calls import addressed
 from wavetank.operators.program import OperatorProgram
+from wavetank.operators.python_pod import pod_settings
 from wavetank.operators.simulation import OperatorSimulation
 from wavetank.operators.transport import ServerConnection
 from wavetank.operators.user_operations import UserOperation
@@ -129,7 +130,8 @@ class _Supervisor:
                 self._server = upgraded
             self._deliveries.clear()
             tank.is_up = True
-            self._server.fork(tank.agenda.now, f"{tank.fate.seed} {life}")
+            pod = pod_settings(self._server.program, tank.config, tank.session.plane)
+            self._server.fork(tank.agenda.now, f"{tank.fate.seed} {life}", pod)
             while (message := self._server.receive())[0] == "wait":
                 self._take_turn(*message[1:])
             if tank.is_up and not tank.is_over:

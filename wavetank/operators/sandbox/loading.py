@@ -11,7 +11,7 @@ import re
 import runpy
 import sys
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from traceback import walk_tb
@@ -28,13 +28,17 @@ class InvalidOperatorError(Exception):
 
 
 def load_operator(
-    name: str, path: str | None, on_entry: Callable[[str], None] = lambda entry: None
+    name: str,
+    path: str | None,
+    on_entry: Callable[[str], None] = lambda entry: None,
+    watched: Sequence[str] = (),
 ) -> Callable[[], object]:
     """Import the module ``name`` or the file at ``path``. Return a function that runs it.
 
     The entry point is the first of: ``async def main()``, kopf handlers, an
     ``if __name__ == "__main__"`` block, ``def main()``. A program that has a kopf registry of its
     own comes before the handlers in the default one. ``on_entry`` is called with the choice.
+    The handlers serve the ``watched`` namespaces, or else all.
     """
     sys.argv = [name]
     sys.path.insert(0, str(Path.cwd()))
@@ -55,7 +59,9 @@ def load_operator(
         return lambda: asyncio.run(main())
     if has_handlers and not ((block or callable(main)) and _has_own_registry()):
         on_entry("the handlers in kopf's default registry")
-        return lambda: asyncio.run(kopf.operator(clusterwide=True, standalone=True))
+        return lambda: asyncio.run(
+            kopf.operator(clusterwide=not watched, namespaces=watched, standalone=True)
+        )
     if block:
         on_entry("the __main__ block")
         if module.__package__:

@@ -46,7 +46,7 @@ def serve(reading: int, writing: int) -> None:
     _hide_own_imports()
     while True:
         try:
-            now, seed, libraries, scheduler.has_mocks = channel.receive()
+            now, seed, libraries, scheduler.has_mocks, variables, watched = channel.receive()
         except EOFError:
             os._exit(0)
         preload(libraries)
@@ -54,9 +54,10 @@ def serve(reading: int, writing: int) -> None:
         if (child := os.fork()) == 0:
             scheduler.start(now)
             reseed(seed)
+            os.environ.update(variables)
             _live(
                 scheduler,
-                lambda: load_operator(name, path, partial(scheduler.report, "entry")),
+                partial(load_operator, name, path, partial(scheduler.report, "entry"), watched),
                 seed,
             )
         channel.send("ended", os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
