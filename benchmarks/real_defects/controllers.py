@@ -218,7 +218,7 @@ def endpointslice_foreign_placeholder(cluster: Cluster) -> bool:
     )
 
 
-def endpointslice_keeps_finished_pod(cluster: Cluster) -> bool:
+def endpointslice_keeps_ended_pod(cluster: Cluster) -> bool:
     cluster.add_node("n1")
     _add_ready_pod(cluster, "a")
     cluster.create("Service", "web", SERVICE)
@@ -299,7 +299,7 @@ CASES = (
     endpointslice_relabelled_stall,
     endpointslice_churn_without_ports,
     endpointslice_foreign_placeholder,
-    endpointslice_keeps_finished_pod,
+    endpointslice_keeps_ended_pod,
     node_taint_update_not_retried,
     gc_misses_replaced_owner,
     gc_waits_for_replaced_dependent,

@@ -82,6 +82,17 @@ def claim_deleted_is_not_recreated(cluster: Cluster) -> bool:
     return stays(lambda: not _generated(cluster))
 
 
+def claim_reserved_for_missed_pod(cluster: Cluster) -> bool:
+    _set_up(cluster)
+    cluster.before(f"create {CLAIM}", pause)
+    _add_pod(cluster, "p1", "gpu")
+    wait_for(lambda: cluster.proxy.requests[f"create {CLAIM}"])
+    with cluster.lagging_watch("Pod", is_broken=True):
+        wait_for(lambda: cluster.get("Pod", "p1")["spec"].get("nodeName"))
+        cluster.delete("Pod", "p1")
+    return stays(lambda: any(_allocation(cluster, each) for each in _generated(cluster)))
+
+
 def claim_deallocated_under_recreated_pod(cluster: Cluster) -> bool:
     _set_up(cluster)
     _add_bound_pod(cluster, "p1", "a")
@@ -133,6 +144,7 @@ CASES = (
     claim_recreated_for_finished_pod,
     claim_statuses_flap,
     claim_deleted_is_not_recreated,
+    claim_reserved_for_missed_pod,
     claim_deallocated_under_recreated_pod,
     claim_deallocated_after_lost_bind,
     device_leaks_after_failed_bind,

@@ -7,8 +7,8 @@ Sources: Kubernetes documentation (Garbage Collection; Owners and Dependents) an
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -20,8 +20,8 @@ from wavetank.invariants.kube.oracle.owner_references import (
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.public_facts import has_process, watched_streams
+from wavetank.invariants.kube.oracle.state import has_real_components
 from wavetank.invariants.topics import Only
-from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Update
@@ -29,21 +29,37 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 
+References = frozenset[tuple[str, str]]
+
+
+@ghost("kube", start=lambda plane: References(), sees=(ApiEvent,), needs=has_real_components)
+def late_owner_references(
+    late: References, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> References:
+    """The UIDs of dependent and owner, for each reference added during a foreground deletion."""
+    earlier = {each.uid for each in seen.before.metadata.owner_references} if seen.before else ()
+    for each in seen.obj.metadata.owner_references:
+        if each.uid not in earlier and is_resolvable(seen.obj, each):
+            owners = (before.object(each.kind, key) for key in owner_keys(seen.obj, each))
+            if any(owner and waits_for_dependents(owner) for owner in owners):
+                late |= {(seen.uid, each.uid)}
+    return late
+
 
 @eventually(
     "kube",
     source="garbagecollector.go: attemptToDeleteItem",
     within=rounds_to_converge,
-    ghosts=(missed_wakeups,),
+    ghosts=(missed_wakeups, late_owner_references),
 )
 def gc_removes_dangling_owner_references(
-    plane: ControlPlane, asleep: MissedKeys = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset(), late: References = frozenset()
 ) -> Iterator[str]:
     """No object keeps a reference to an owner that is gone or is being deleted in the foreground.
 
     The object is deleted or, if it has another owner, loses that reference. The collector can
     miss a reference that is restored before its cache has shown the removal. The real one leaves
-    an object that is created during a foreground deletion until the earlier dependents are gone.
+    a dependent that is added during a foreground deletion until the earlier dependents are gone.
     """
     for name in (each for each in GARBAGE_COLLECTORS if has_process(plane, each)):
         watched = sorted(watched_streams(plane, name).intersection(KINDS))
@@ -58,7 +74,11 @@ def gc_removes_dangling_owner_references(
             for each in references:
                 found = (plane.object(each.kind, key) for key in owner_keys(obj, each))
                 owner = next((o for o in found if o and o.metadata.uid == each.uid), None)
-                if owner and name in plane.config.real_components and _is_late(plane, obj, owner):
+                if (
+                    owner
+                    and name in plane.config.real_components
+                    and (obj.metadata.uid, each.uid) in late
+                ):
                     continue
                 if owner is None or waits_for_dependents(owner):
                     state = "is gone" if owner is None else "is being deleted in the foreground"
@@ -66,15 +86,6 @@ def gc_removes_dangling_owner_references(
                         f"{obj.kind} {key_of(obj)} still has an ownerReference to {each.kind} "
                         f"{each.name} ({each.uid}), which {state}"
                     )
-
-
-def _is_late(plane: ControlPlane, obj: Any, owner: Any) -> bool:
-    """Return whether the object was certainly created after its owner's deletion began."""
-    mine, owners = (plane.store.get(store_key_of(each)) for each in (obj, owner))
-    if mine is None or owners is None or not is_deleting(owner):
-        return False
-    is_later = obj.metadata.creation_timestamp > owner.metadata.deletion_timestamp
-    return bool(is_later or mine.create_revision > owners.mod_revision)
 
 
 @transition(
