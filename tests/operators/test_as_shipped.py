@@ -2,6 +2,7 @@
 
 import shutil
 import sys
+from unittest.mock import Mock
 
 import pytest
 
@@ -14,6 +15,7 @@ from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.process.hunt import ProcessHunt
 from wavetank.operators.process.volume_files import replace_files
 from wavetank.operators.python_pod import pod_settings
+from wavetank.operators.status import complaints_of
 from wavetank.operators.summary import Coverage
 from wavetank.operators.user_operations import custom_resources_of
 from wavetank.serve.controller_selection import with_controllers
@@ -136,6 +138,21 @@ def test_a_python_operator_gets_the_settings_of_its_pod(tmp_path):
     tank = after_creation(hunt).tank
     assert [each.metadata.name for each in tank.created] == ["default-6443"]
     assert pod_settings(hunt.program, tank.config, tank.session.plane).watched == ["default"]
+
+
+def test_a_phase_may_be_named_after_the_kind():
+    (site,) = custom_resources_of(load_operator_cluster([str(CASES / "site.yaml")]))
+    status = {"siteStatus": "Pending", "backupStatus": "Pending"}
+    assert complaints_of(site.with_status(status)) == ["siteStatus=Pending"]
+
+
+def test_an_interrupted_confirmation_keeps_its_suspicion():
+    hunt = ProcessHunt([sys.executable], load_operator_cluster([str(CASES / "site.yaml")]))
+    hunt.repeat, outcome = Mock(side_effect=KeyboardInterrupt), Mock()
+    outcome.tank.evidence.return_value = ("Service a/b is missing",)
+    with pytest.raises(KeyboardInterrupt):
+        hunt._confirm(OperatorPlan(0, ()), outcome, "converges")
+    assert "suspected, but not yet confirmed: converges: Service a/b is missing" in hunt.notes
 
 
 def test_a_reader_of_a_volume_never_sees_a_file_change(tmp_path):

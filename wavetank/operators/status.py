@@ -46,6 +46,12 @@ def _conditions(resource: CustomResource) -> list[dict[str, Any]]:
     return [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
 
 
+def _is_phase(key: str, resource: CustomResource) -> bool:
+    """Accept ``phase``, and ``clusterStatus`` of a RedisCluster, but not its ``backupStatus``."""
+    stem = re.fullmatch(r"(\w+)(Phase|State|Status)", key)
+    return stem[1].lower() in resource.custom_kind.lower() if stem else key in _PHASE_FIELDS
+
+
 def statements_of(resource: CustomResource) -> Iterator[tuple[str, bool | None]]:
     """Yield each condition and phase, and whether it is good, bad or (None) neither."""
     has_overall = any(each.get("type") in ("Ready", "Available") for each in _conditions(resource))
@@ -59,7 +65,7 @@ def statements_of(resource: CustomResource) -> Iterator[tuple[str, bool | None]]
         )
         yield f"{name}={each.get('status')}{reason}", verdict
     for key, value in _fields(resource.status).items():
-        if key in _PHASE_FIELDS and isinstance(value, str):
+        if _is_phase(key, resource) and isinstance(value, str):
             is_known = _GOOD_PHASE.fullmatch(value) or _BAD_PHASE.fullmatch(value)
             yield f"{key}={value}", bool(_GOOD_PHASE.fullmatch(value)) if is_known else None
         elif key in ("ready", "readyReplicas", "availableReplicas") and isinstance(value, int):

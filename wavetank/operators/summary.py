@@ -24,7 +24,7 @@ def _pending_pods(tank: OperatorCluster) -> Iterator[str]:
                 *status.get("containerStatuses", ()),
             )
             causes = [each.get("state", {}).get("waiting", {}) for each in containers]
-            cause = next(filter(None, causes or status.get("conditions", ())), {})
+            cause: dict[str, str] = next(filter(None, causes or status.get("conditions", ())), {})
             why = cause.get("message") or cause.get("reason")
             where = "" if pod.spec.node_name else ", which fits no node"
             yield f"{object_name(pod)}{where}{f' ({why})' if why else ''}"

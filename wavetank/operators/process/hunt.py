@@ -260,6 +260,16 @@ class ProcessHunt(OperatorHunt):
             return True
         if frozenset(symptoms) in self.premature:
             return False
+        try:
+            return self._is_repeated(plan, outcome, name, symptoms)
+        except KeyboardInterrupt:
+            evidence = "; ".join(outcome.tank.evidence(name)[:1])
+            self.notes[f"suspected, but not yet confirmed: {name}: {evidence}"] = None
+            raise
+
+    def _is_repeated(
+        self, plan: OperatorPlan, outcome: OperatorRun, name: str, symptoms: set[str]
+    ) -> bool:
         if (again := self.repeat(plan, name, symptoms, stop_early=True)) is not None:
             if self._is_premature(plan, again, name):
                 causes = "".join(f", after {each.sentence()}" for each in plan.oddities[:1])
