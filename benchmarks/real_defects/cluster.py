@@ -168,6 +168,13 @@ class Cluster(ExitStack):
             for stream, event in dict(events).items() if is_broken else events:
                 stream.write(_UNDECODABLE_EVENT if is_broken else event)
 
+    def deliver_one(self, kind: str) -> None:
+        """Deliver the oldest event of a lagging watch, if there is one."""
+        with self.proxy.lock:
+            if events := self.proxy.held.get(kind):
+                stream, event = events.pop(0)
+                stream.write(event)
+
     def before(self, request: str, act: Callable[[], object], nth: int = 1) -> None:
         """Call ``act`` just before the nth such request from now on, also in a control run."""
 

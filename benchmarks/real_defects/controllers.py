@@ -105,6 +105,31 @@ def ds_surge_skips_failure_backoff(cluster: Cluster) -> bool:
     return len(cluster.objects("Pod")) > 5
 
 
+def ds_deletion_observed_twice(cluster: Cluster) -> bool:
+    """The controller picks a pod at random, so it sometimes deletes the same one twice."""
+    nodes = 9
+    for number in range(nodes):
+        cluster.add_node(f"n{number}")
+    cluster.start("daemonset")
+    cluster.create("DaemonSet", "web", WORKLOAD)
+    for name in (old := _names(cluster, "Pod", nodes)):
+        cluster.make_ready(name)
+    pause()
+    with cluster.lagging_watch("Pod"):
+        pod = cluster.get("Pod", old[0])
+        metadata = {key: pod["metadata"][key] for key in ("labels", "ownerReferences")}
+        cluster.create("Pod", "surplus", pod["spec"], **metadata)
+        pause()
+        cluster.deliver_one("Pod")
+        wait_for(lambda: len(cluster.objects("Pod")) == nodes)
+        pause()
+        cluster.patch("DaemonSet", "web", spec=NEW_TEMPLATE)
+        for _ in range(2):  # the deletionTimestamp of the surplus pod, and its removal
+            pause()
+            cluster.deliver_one("Pod")
+    return len({*old} & {*_names(cluster, "Pod")}) < nodes - 1
+
+
 def recreated_owner_inherits_expectations(cluster: Cluster) -> bool:
     def recreate() -> None:
         cluster.delete("DaemonSet", "web")
@@ -288,6 +313,7 @@ CASES = (
     unmet_expectations_stall,
     deploy_stale_desired_replicas,
     ds_surge_timer_lost,
+    ds_deletion_observed_twice,
     ds_surge_skips_failure_backoff,
     recreated_owner_inherits_expectations,
     job_backoff_reports_no_active,
