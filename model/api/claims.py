@@ -131,11 +131,13 @@ def _names_each_other(claim: PersistentVolumeClaim, volume: PersistentVolume) ->
 
 def can_be_on(volume: PersistentVolume, node: Node) -> bool:
     """Return whether the node satisfies the volume's node affinity."""
+    return node_affinity_matches({}, node_terms(volume), node.metadata.labels, node.metadata.name)
+
+
+def node_terms(volume: PersistentVolume) -> tuple[NodeSelectorTerm, ...] | None:
+    """Return the terms of the volume's node affinity, or None if it has none."""
     required = (volume.spec.rest.get("nodeAffinity") or {}).get("required")
-    if not required:
-        return True
-    terms = tuple(_terms(required.get("nodeSelectorTerms") or ()))
-    return node_affinity_matches({}, terms, node.metadata.labels, node.metadata.name)
+    return tuple(_terms(required.get("nodeSelectorTerms") or ())) if required else None
 
 
 def _terms(raw_terms: Iterable[Mapping[str, Any]]) -> Iterator[NodeSelectorTerm]:

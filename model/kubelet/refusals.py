@@ -25,6 +25,7 @@ _REFERENCE = re.compile(
 )
 _PLACEHOLDER = re.compile(
     r"\$|\{|<(?!nil>|no value>)|%(?!!)|^ko://|(?:^|/)_*[A-Z][-A-Z0-9_]*(?:[/:]|$)|__[A-Z]"
+    r"|\[(?:\[|[A-Z][-A-Z_]+])"
 )
 _LONGEST_PATH = 255
 

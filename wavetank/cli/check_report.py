@@ -210,7 +210,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     else:
         if checked.is_undecided and manifests.skipped and not manifests.unread:
             yield format_skipped(manifests)[0]
-        lines = [f"skipped: {line}" for line in manifests.passed_over if not facts_of(line).about]
+        lines = [f"ignored: {line}" for line in manifests.passed_over if not facts_of(line).about]
         if len(lines) > MAX_PRINTED_UNREAD:
             lines = [f"{len(lines):,} files are not manifests; --verbose lists them"]
         yield from lines

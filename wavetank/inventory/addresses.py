@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 
@@ -72,6 +73,10 @@ _USER_INFO = re.compile(r"(?<=://)[^\s@]{0,200}@")
 _HOST_PORT = re.compile(rf"{_START}({_HOST}):(\d{{2,5}}){_END}")
 _QUALIFIED = re.compile(rf"{_START}((?:{_LABEL}\.){{2,3}}svc(?:\.{_LABEL}){{0,5}}\.?){_END}")
 _DEV_TCP = re.compile(rf"/dev/tcp/({_HOST})/(\d{{1,5}})\b")
+_HEADER = re.compile(r"""\s(-H|--header)[ =]?("[\w-]+: [^"\n]*"|'[\w-]+: [^'\n]*')""")
+_TAKES_VALUE = re.compile(
+    r"-[a-zA-Z]*[oOXHduw]|--(output\S*|request|header|data\S*|user|cacert)|\d?>+|.*:"
+)
 _WHOLE_HOST = re.compile(_HOST)
 
 _HOST_SETTING = re.compile(r"(?i)(.*?)(HOST(?:NAME)?|ADDR(?:ESS)?|SERVER|ENDPOINT|UR[LI])S?")
@@ -124,6 +129,7 @@ def split_commands(script: str) -> Iterator[list[str]]:
     """Yield the words of each simple command, without comments, keywords and printed text."""
     script = re.sub(r"(?m)(^|\s)#.*", "", script.replace("\\\n", " "))
     script = re.sub(r"""\b(echo|printf|log|info)\s+(-\w+\s+)?("[^"$]*"|'[^']*')""", "echo", script)
+    script = _HEADER.sub(" ", script)
     for command in re.split(r"[;|&\n`]|\$\((?=\w+ )", script):
         words = [word for each in command.split() if (word := re.sub(r"""["']""", "", each))]
         while words and words[0] in ("until", "while", "do", "if", "then", "!", "[", "exec", "("):
@@ -183,7 +189,8 @@ def _of_tool(tool: str, words: Sequence[str], position: int) -> Iterator[Address
         if host:
             yield Address(host[1], _number(port[1]) if port else CLIENT_PORTS[tool], not port)
     elif tool in ("curl", "wget") and not any("://" in each or "$" in each for each in words):
-        for each in operands[-1:]:
+        values = {word for before, word in pairwise(words) if _TAKES_VALUE.fullmatch(before)}
+        for each in [word for word in operands if word not in values][-1:]:
             yield from in_text(f"http://{each}")
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.inventory.placeholders import PLACEHOLDER_PROVISIONER
+from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS, PLACEHOLDER_PROVISIONER
 from wavetank.manifests import Manifests
 from wavetank.model.api.attachment import NOT_ATTACHED, is_attachable
 from wavetank.model.api.carried import text_of, within
@@ -23,6 +23,15 @@ UNATTACHED_STORAGE = re.compile(
 )
 """Matches the names of network file systems, and of local disks, which keep pods on one node."""
 
+_STORAGE_DRIVER = re.compile(r"provisioner|^(?!secrets).*csi|longhorn|ceph|openebs|piraeus")
+
+
+def _has_only_unattached_provisioners(manifests: Manifests) -> bool:
+    """Return whether unread releases provide the storage, and their names imply no attachment."""
+    words = (w for each in manifests.unread for w in re.split(r"[\s/]", each.reason))
+    drivers = list(filter(_STORAGE_DRIVER.search, words))
+    return bool(drivers) and all(map(UNATTACHED_STORAGE.search, drivers))
+
 
 def _attaches(manifests: Manifests, driver: str) -> bool:
     for each in manifests.of_kind("CSIDriver"):
@@ -34,6 +43,8 @@ def _attaches(manifests: Manifests, driver: str) -> bool:
 def _is_attached(manifests: Manifests, obj: Any) -> bool:
     """Return whether a volume, or the volumes of a class, have to be attached."""
     if obj.kind == "StorageClass":
+        if obj == DEFAULT_STORAGE_CLASS and _has_only_unattached_provisioners(manifests):
+            return False
         is_unknown = obj.provisioner in (PLACEHOLDER_PROVISIONER, BY_HAND)
         return _attaches(manifests, obj.metadata.name if is_unknown else obj.provisioner)
     driver = text_of(within(obj.spec.rest, "csi"), "driver")
@@ -53,6 +64,8 @@ def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool
         if each.metadata.name == wanted
         or (wanted is None and each.metadata.annotations.get(DEFAULT_CLASS) == "true")
     ]
+    if not sources and wanted is None and _has_only_unattached_provisioners(manifests):
+        return False
     if not sources:  # nothing is known of an absent volume without a class
         return bool(wanted or not bound) and _attaches(manifests, wanted or "")
     return any(_is_attached(manifests, each) for each in sources)

@@ -33,6 +33,7 @@ from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.inventory.admission import SHAPE_FIELDS, Admission
 from wavetank.inventory.creation import Creation, PodCreator, is_unapplied
 from wavetank.inventory.devices import DeviceResources
+from wavetank.inventory.placeholders import generate_storage_classes
 from wavetank.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads, daemon_sets_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
@@ -79,7 +80,8 @@ class PodDemand:
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
         self.manifests, self.devices = manifests, DeviceResources(manifests, nodes)
         self.nodes = [self.devices.with_capacity(_with_hostname(each)) for each in nodes]
-        self.admission, self.storage = Admission(manifests), StorageIndex(manifests.objects)
+        self.admission = Admission(manifests)
+        self.storage = StorageIndex((*manifests.objects, *generate_storage_classes(manifests)))
         self.workloads = tuple(
             each for each in all_workloads(manifests) if each.kind in REPLICATED_KINDS
         )

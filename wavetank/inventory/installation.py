@@ -12,6 +12,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.invariants.statements import state
+from wavetank.inventory.placeholders import config_references
+from wavetank.inventory.runtime_objects import is_filled_later
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
 from wavetank.manifests import Manifests
 from wavetank.model.api.batch import Job
@@ -21,6 +23,7 @@ from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import once
 from wavetank.support.errors import BadInput
 from wavetank.support.secret_annotations import REDACTED, is_public_annotation
 
@@ -59,6 +62,7 @@ def as_installed(manifests: Manifests) -> Manifests:
                 and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in present
             )
             obj = _adapt_to_new_cluster(obj, present, len(objects))
+            obj = _with_written_keys(manifests, obj)
             objects.append(obj if is_recreated or pod_of(obj) is None else _without_owners(obj))
             places.append(place)
     return evolve(
@@ -100,6 +104,26 @@ def _adapt_to_new_cluster(obj: Any, present: set[str], number: int) -> Any:
         if f"PersistentVolume {fields.get('volumeName')}" not in present:
             return evolve(obj, spec=evolve(obj.spec, rest=fields.discard("volumeName")))
     return obj
+
+
+def _with_written_keys(manifests: Manifests, obj: Any) -> Any:
+    """Add the keys that pods need to a Secret or ConfigMap that a program fills in."""
+    if obj.kind not in ("Secret", "ConfigMap"):
+        return obj
+    wanted = _required_keys(manifests).get(kind_and_key_of(obj), set())
+    lacking = wanted - {*obj.data, *(obj.rest.get("binaryData") or ())}
+    if not lacking or not is_filled_later(manifests, obj):
+        return obj
+    return evolve(obj, data=obj.data.update(dict.fromkeys(sorted(lacking), "")))
+
+
+@once
+def _required_keys(manifests: Manifests) -> dict[str, set[str]]:
+    found: dict[str, set[str]] = {}
+    for pod in filter(None, map(pod_of, manifests.objects)):
+        for each in config_references(pod):
+            found.setdefault(each.name, set()).update(() if each.optional else each.entries)
+    return found
 
 
 def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Mapping, Sequence
 
 from attrs import evolve
 
@@ -15,11 +16,12 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.inventory.workloads import Workload, all_pod_sources, pod_of
 from wavetank.manifests import Manifests
+from wavetank.model.api.claims import can_be_on, node_terms
 from wavetank.model.api.label_validation import key_is_good
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import format_amount
-from wavetank.model.api.selectors import matches, node_affinity_matches
+from wavetank.model.api.selectors import NodeSelectorTerm, matches, node_affinity_matches
 from wavetank.model.cluster.config import GIB, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
@@ -35,6 +37,8 @@ PODS_PER_NODE = 110
 
 POOL_SIZES = range(3, 100, 3)
 """The possible numbers of nodes in a pool."""
+
+_NODE_NAME = re.compile(r"(?=.{1,63}$)[a-z0-9]+((-+|\.)[a-z0-9]+)*")
 
 ZONES = ("zone-a", "zone-b", "zone-c")
 
@@ -70,7 +74,50 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
         nodes += tuple(
             _generate_node(len(nodes) + nth, domains | labels, room) for nth in range(number)
         )
+    return _with_named_nodes(manifests, nodes, domains)
+
+
+def _with_named_nodes(
+    manifests: Manifests, nodes: tuple[Node, ...], domains: PoolLabels
+) -> tuple[Node, ...]:
+    """Add the nodes that pods or volumes name, and one for each volume that fits no other.
+
+    Each is large enough for all pods, since any of them may be scheduled there first.
+    """
+    workloads = all_pod_sources(manifests)
+    hosts: dict[str, PoolLabels] = {}
+    for spec in (each.spec for each in workloads):
+        terms = node_terms_of(spec) or ()
+        given = spec.node_name or spec.node_selector.get(HOSTNAME_LABEL)
+        for name in (given,) if given else named_hosts(terms):
+            hosts.setdefault(name, {}).update(_required_labels(terms, spec.node_selector))
+    shared = _choose_pools(workloads)[0]
+    for volume in manifests.of_kind("PersistentVolume"):
+        if not any(can_be_on(volume, each) for each in nodes):
+            terms = node_terms(volume) or ()
+            labels = _required_labels(terms, {})
+            spare = () if labels in hosts.values() else (f"n{len(nodes) + len(hosts) + 1}",)
+            for name in named_hosts(terms) or spare:
+                hosts.setdefault(name, {}).update(labels)
+    room = {
+        name: amount * (len(nodes) if name != "pods" else 1)
+        for name, amount in nodes[0].status.allocatable.items()
+    }
+    for name in sorted(hosts.keys() - {each.metadata.name for each in nodes})[: POOL_SIZES[-1]]:
+        if _NODE_NAME.fullmatch(name):
+            nodes += (_generate_node(len(nodes), domains | shared | hosts[name], room, name),)
     return nodes
+
+
+def named_hosts(terms: Sequence[NodeSelectorTerm]) -> list[str]:
+    """Return the nodes that a node affinity lists by name."""
+    return [
+        name
+        for term in terms
+        for each in (*term.match_expressions, *term.match_fields)
+        if each.operator == "In" and each.key in (HOSTNAME_LABEL, "metadata.name")
+        for name in each.values
+    ]
 
 
 def _reject_required_spreads(manifests: Manifests, keys: set[str]) -> None:
@@ -138,7 +185,7 @@ def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
     """Return the labels of as few pools as suit all workloads. A required hostname gets no pool."""
     pools: list[tuple[PoolLabels, list[PodSpec]]] = [({}, [])]
     for spec in {(w.spec.node_selector, node_terms_of(w.spec)): w.spec for w in workloads}.values():
-        wanted = _required_labels(spec)
+        wanted = _required_labels(node_terms_of(spec) or (), spec.node_selector)
         for labels, members in pools:
             more = {} if _matches_pool(labels, spec) else wanted
             if all(_matches_pool(labels | more, each) for each in (*members, spec)):
@@ -151,14 +198,14 @@ def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
     return [labels for labels, _ in pools]
 
 
-def _required_labels(spec: PodSpec) -> PoolLabels:
+def _required_labels(terms: Sequence[NodeSelectorTerm], selector: Mapping[str, str]) -> PoolLabels:
     wanted: PoolLabels = {
         each.key: each.values or ("",)
-        for term in (node_terms_of(spec) or ())[:1]
+        for term in terms[:1]
         for each in term.match_expressions
         if each.operator in ("In", "Exists")
     }
-    wanted |= {key: (value,) for key, value in spec.node_selector.items()}
+    wanted |= {key: (value,) for key, value in selector.items()}
     return {key: values for key, values in wanted.items() if key != HOSTNAME_LABEL}
 
 
@@ -168,8 +215,8 @@ def _matches_pool(labels: PoolLabels, spec: PodSpec) -> bool:
     return any(node_affinity_matches(spec.node_selector, terms, n.labels, n.name) for n in nodes)
 
 
-def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int]) -> Node:
-    node = example_node(f"n{nth + 1}", ZONES[nth % len(ZONES)])
+def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int], name: str = "") -> Node:
+    node = example_node(name or f"n{nth + 1}", ZONES[nth % len(ZONES)])
     own = {key: values[nth % len(values)] for key, values in labels.items()}
     return evolve(
         node,
@@ -180,7 +227,7 @@ def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int]) -> No
 
 def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     """Return the message that the nodes are generated, with their size and special labels."""
-    room = nodes[0].status.allocatable
+    room, last = nodes[0].status.allocatable, nodes[-1].metadata.name
     cpu, memory, disk = (format_amount(name, room[name]) for name in SMALLEST_NODE)
     size = f"{cpu} cpu, {memory} memory, {disk} ephemeral storage, {PODS_PER_NODE} pods"
     special = {name for name in room if name not in (*SMALLEST_NODE, "pods")} | {
@@ -195,8 +242,7 @@ def describe_generated_nodes(nodes: Sequence[Node]) -> str:
         else ""
     )
     return (
-        f"no Nodes in the manifests: generated {len(nodes)} nodes, n1 to n{len(nodes)} (each "
-        f"{size}){more}"
+        f"no Nodes in the manifests: generated {len(nodes)} nodes, n1 to {last} (each {size}){more}"
     )
 
 

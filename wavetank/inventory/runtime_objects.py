@@ -23,6 +23,9 @@ WORKLOAD_RESOURCES = ("pods", "deployments", "statefulsets", "daemonsets")
 SERVING_CERT_ANNOTATION = "serving-cert-secret-name"
 """The suffix of the annotations that make OpenShift create a Secret for a Service."""
 
+_FILLED_LATER = re.compile("secret-generator|replicate-from|/reflects|inject-|avp.kubernetes.io")
+"""Matches the annotations that ask a controller or a plugin to add keys."""
+
 _CREATED_NAME = re.compile(
     r"(?:secret|configmap)(?:[-_]?name)?[= ]+"
     r"(?:generic |tls |docker-registry )?[\"']?([a-z0-9.-]+)",
@@ -121,6 +124,25 @@ def _jobs_by_created_object(manifests: Manifests) -> dict[str, list[Workload]]:
             for name in names:
                 found.setdefault(f"{kind} {namespace}/{name}", []).append(job)
     return found
+
+
+def is_filled_later(manifests: Manifests, obj: Any) -> bool:
+    """Return whether a controller, or a Job that names it and may write it, adds keys to it."""
+    meta = obj.metadata
+    marks = (*meta.annotations, *meta.labels)
+    if "kubernetes.io/service-account.name" in marks or any(map(_FILLED_LATER.search, marks)):
+        return True
+    return any(
+        allows(rule, Access(verb, "", _plural(obj.kind), meta.namespace, name=meta.name))
+        and (
+            rule.get("resourceNames")
+            or meta.name in _CREATED_NAME.findall(_settings(manifests, job))
+        )
+        for job in all_pod_sources(manifests)
+        if "Job" in job.kind
+        for rule in policy_of(manifests).rules_for(user_of(job), meta.namespace)
+        for verb in ("update", "patch")
+    )
 
 
 def _settings(manifests: Manifests, workload: Workload) -> str:

@@ -19,6 +19,7 @@ from wavetank.inventory.similar_names import is_typo
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
+from wavetank.manifests.repository.setup_steps import HELM_RELEASE
 from wavetank.manifests.resource import Resource, is_placeholder
 from wavetank.manifests.unmodelled_kinds import is_delivery_kind, may_create_pods
 from wavetank.model.same import once
@@ -30,6 +31,7 @@ MIN_OUTSIDE_SECRETS = 3
 
 _CLUSTER_OBJECT = re.compile(
     r"Service (default/kubernetes|kube-system/(kube-dns|coredns|metrics-server|kubelet))"
+    r"|(ServiceAccount|ConfigMap) kube-system/(coredns|kube-proxy)"
     r"|\w+ (openshift|gke|gmp)-[\w-]+/.*"
     r"|ConfigMap (.*/(istio-ca-root-cert|openshift-service-ca\.crt)|kube-system/kube-.*)"
 )
@@ -83,10 +85,13 @@ def _suppliers(manifests: Manifests, title: str, user: str) -> Iterator[str]:
         if _may_generate(resource, words, kind, namespace, name):
             yield f"the operator of {resource.title}"
     yield from _namesakes(manifests, title, user)
-    for each in manifests.unread:  # a release can install outside its own namespace
+    # A release can install outside its own namespace.
+    for each in sorted(manifests.unread, key=lambda e: (e.namespace != namespace, -len(e.title))):
         if not each.is_invalid and _contains(name, _parts(each.title)[2]):
             yield each.title
     for creator in creators_of(manifests, kind, namespace):
+        if creator.kind_and_key == user and kind != "Service":
+            continue  # it does not start without the object
         is_related = name.partition("-")[0] in f"{creator.name}-{account_name_of(creator)}".split(
             "-"
         )
@@ -122,6 +127,7 @@ def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
         its_kind, its_namespace, its_name = _parts(other)
         is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
         has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
+        is_same |= its_kind == HELM_RELEASE and f"{name}-".startswith(f"{its_name}-")
         if (is_same or has_pods) and (is_movable or its_namespace in (namespace, "default")):
             yield place.release or f"file {place.file}"
 

@@ -120,7 +120,7 @@ def _inside(node: Node, path: str, depth: int) -> Causes:
         what = "must not be false"
         yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
     elif additional is not None:
-        if fields:
+        if fields and additional is not True:
             what = "additionalProperties and properties are mutual exclusive"
             yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
         if additional is not True:

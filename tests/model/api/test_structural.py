@@ -43,7 +43,7 @@ TOP = "spec.validation.openAPIV3Schema"
         ({"type": "array"}, "items", REQUIRED),
         ({"type": "array", "items": [{"type": "string"}]}, "items", FORBIDDEN),
         (
-            struct(a={"type": "string"}) | {"additionalProperties": True},
+            struct(a={"type": "string"}) | {"additionalProperties": {"type": "string"}},
             "additionalProperties",
             FORBIDDEN,
         ),

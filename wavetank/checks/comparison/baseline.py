@@ -15,6 +15,7 @@ from wavetank.inventory.generated_secrets import generated_secrets, is_unmounted
 from wavetank.inventory.suppliers import THE_CLUSTER, declared_names, find_supplier
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.repository.setup_steps import SETUP_FILE
 
 REGRESSIONS = (
     *("rollout-outage", "hpa-replicas-conflict", "webhook-deadlock"),
@@ -173,6 +174,7 @@ def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool
         new,
         objects=(),
         places=(),
+        elsewhere={k: at for k, at in new.elsewhere.items() if not SETUP_FILE.search(at.file)},
         resources=tuple(each for each in new.resources if each.title in changed),
         unread=tuple(each for each in new.unread if each.title in changed),
     )

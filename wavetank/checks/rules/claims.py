@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of, node_terms_of
 from wavetank.invariants.operations.object_intent import (
     pvc_is_eventually_bound,
     workload_pods_are_created_and_scheduled,
@@ -17,6 +17,7 @@ from wavetank.invariants.statements import (
     Reason,
 )
 from wavetank.inventory.attachments import needs_attachment
+from wavetank.inventory.nodes import named_hosts
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
     Workload,
@@ -156,7 +157,8 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         if workload.kind != "Deployment" or not claims or not workload.replicas:
             continue
         spec, name = workload.spec, claims[0].metadata.name
-        if spec.node_name or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
+        is_pinned = spec.node_name or len(named_hosts(node_terms_of(spec) or ())) == 1
+        if is_pinned or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
             continue  # its pods share a node
         if workload.replicas > 1:
             yield _report_shared_claim(workload, claims)

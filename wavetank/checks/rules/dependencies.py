@@ -7,7 +7,6 @@ configured to create is not missing.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any
@@ -33,7 +32,7 @@ from wavetank.inventory.placeholders import (
     class_references,
     config_references,
 )
-from wavetank.inventory.runtime_objects import creating_jobs, has_named_creator
+from wavetank.inventory.runtime_objects import creating_jobs, has_named_creator, is_filled_later
 from wavetank.inventory.suppliers import declared_names, names_in_resources
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
@@ -245,10 +244,6 @@ def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
     )
 
 
-_FILLED_LATER = re.compile("secret-generator|replicate-from|/reflects|inject-|avp.kubernetes.io")
-"""Matches the annotations that ask a controller or a plugin to add keys."""
-
-
 def _check_keys(
     manifests: Manifests, workload: Workload, needed: Reference, obj: Any
 ) -> Iterator[ManifestFinding]:
@@ -260,8 +255,7 @@ def _check_keys(
             *(obj.rest.get("binaryData") or ()),
             *(obj.rest.get("stringData") or ()),
         )
-        marks = (*obj.metadata.annotations, *obj.metadata.labels)
-        if "kubernetes.io/service-account.name" in marks or any(map(_FILLED_LATER.search, marks)):
+        if is_filled_later(manifests, obj):
             return
     declarations, origin = generated_secrets(manifests).get(needed.name, ()), ""
     for source, name, written in declarations:

@@ -21,6 +21,7 @@ from wavetank.invariants.statements import (
 from wavetank.inventory.budgets import describe_limit
 from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Drain
@@ -36,7 +37,11 @@ RUN_SECONDS = 3600
 def suspect_job_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a suspected finding for each budget that selects both kinds of pods."""
     for budget in manifests.of_kind("PodDisruptionBudget"):
-        selected = selected_workloads(manifests, budget)
+        selected = [
+            each
+            for each in selected_workloads(manifests, budget)
+            if not releases_of(manifests).may_be_alternatives(budget, each.template_of)
+        ]
         servers = [w for w in selected if w.replicas and w.spec.restart_policy == "Always"]
         jobs = [w for w in selected if w.kind in ("CronJob", "Job") and not _is_transient(w)]
         if servers and jobs:

@@ -23,6 +23,7 @@ from wavetank.invariants.operations.pod_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
+from wavetank.inventory.calls import mounted_files
 from wavetank.inventory.container_settings import (
     command_line_of,
     containers_of,
@@ -87,7 +88,7 @@ def suspect_jobs(manifests: Manifests) -> Iterator[ManifestFinding]:
         if workload.kind in ("Job", "CronJob") and not workload.template_of.spec.suspend:
             declared = declared_behaviours(workload)
             behaviours = _with_sleeps(workload, declared)
-            yield from _suspect_sidecars(workload, declared)
+            yield from _suspect_sidecars(manifests, workload, declared)
             yield from _suspect_deadlines(workload, behaviours)
             yield from _suspect_replacement(workload, behaviours)
             yield from _suspect_memory(workload, declared)
@@ -148,7 +149,7 @@ def _endless_containers(
 
 
 def _suspect_sidecars(
-    workload: Workload, declared: Mapping[str, Behaviour]
+    manifests: Manifests, workload: Workload, declared: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     endless = list(_endless_containers(workload, declared))
     if len(endless) == len(workload.spec.containers):  # the work itself may look like a server
@@ -158,8 +159,13 @@ def _suspect_sidecars(
     if not names or not workers:
         return
     is_certain = any(each[2] for each in endless)
-    if any(_STOPS_SIDECAR.search(repr(each.rest.discard("lifecycle"))) for each in workers):
+    commands = " ".join(repr(each.rest.discard("lifecycle")) for each in workers)
+    files = mounted_files(manifests, workload)
+    scripts = (text for name, _, text in files if name in commands)
+    if any(map(_STOPS_SIDECAR.search, (commands, *scripts))):
         return
+    if workload.spec.rest.get("shareProcessNamespace"):
+        is_certain = False  # the program may signal it
     if any("quitquitquit" in command_line_of(each) for _, each, _ in endless):
         is_certain = False  # the program may call it
     behaviours = {each.name: Behaviour(ends_after=1) for each in workers}

@@ -67,6 +67,13 @@ HEALTH_PORTS = frozenset({9440, 9808, 13_133, 15_020, 15_021, 61_779})
 and the AWS Load Balancer Controller.
 """
 
+IMAGE_HEALTH_PORTS = {
+    "coredns": (8080, 8181),
+    "jaeger": (14_269, 14_271, 16_687),
+    "keycloak": (9000,),
+}
+"""The ports that programs open for probes by default, by a part of the image's name."""
+
 CONTROLLER_HEALTH_PORT = 8081
 """The health port of programs built with controller-runtime."""
 
@@ -161,6 +168,8 @@ def _is_open(manifests: Manifests, workload: Workload, container: Container, por
         return port is None or any(port == each.name for each in container.ports)
     if lists_port(workload, port) or port in COMPONENT_PORTS or port in HEALTH_PORTS:
         return True
+    if any(port in ports for name, ports in IMAGE_HEALTH_PORTS.items() if name in container.image):
+        return True
     if all(_AUXILIARY_PORT.search(each.name) for each in container.ports):
         return True  # its main port is not listed either
     is_controller = re.search(
@@ -245,6 +254,19 @@ def _reaches_all(manifests: Manifests, workload: Workload, ports: Sequence[Conta
     return all(any(_reaches(each, (port,)) for each in exposed) for port in ports)
 
 
+def _has_copied_ports(manifests: Manifests, workload: Workload) -> bool:
+    """Return whether another subcommand of its image lists the same, unused ports."""
+    own = workload.spec.containers[0]
+    if any(_probe_and_port(own, name)[1] for name in PROBES) or any(
+        _is_port_mentioned(manifests, workload, each) for each in _listed_ports(workload)
+    ):
+        return False
+    twins = (
+        c for w in all_pod_sources(manifests) for c in w.spec.containers if c.image == own.image
+    )
+    return len({command_line_of(c).partition(" -")[0] for c in twins if c.ports == own.ports}) > 1
+
+
 def _check_target_port(
     manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
 ) -> Iterator[ManifestFinding]:
@@ -277,6 +299,8 @@ def _check_target_port(
         weight = Severity.WARNING  # probably for a feature that is switched off
     elif is_secondary and _reaches_all(manifests, serving[0], ports):
         weight = Severity.NOTE  # no declared port can have been meant
+    elif isinstance(target, int) and _has_copied_ports(manifests, serving[0]):
+        weight = Severity.NOTE
     is_note = weight is Severity.NOTE
     detail = (
         ", so it would go unused" if is_note and is_headless else f" (declared: {listed or 'none'})"

@@ -17,6 +17,7 @@ from wavetank.checks.reproduction import reproduce_finding
 from wavetank.invariants.operations.pod_intent import long_running_pods_are_not_preempted
 from wavetank.inventory.admission import Admission
 from wavetank.inventory.container_settings import pod_spec_path
+from wavetank.inventory.placeholders import generate_pod_classes
 from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.batch import CronJob, Job
@@ -48,7 +49,9 @@ def simulate_preemption(manifests: Manifests, config: KubeConfig) -> Iterator[Ma
         for each in workloads
     }
     servers = [each for each in workloads if each.spec.restart_policy == "Always"]
-    priorities = (specs[each.title].priority for each in servers)
+    absent = {each.metadata.name for each in generate_pod_classes(manifests)}
+    ranked = (each for each in servers if each.spec.rest.get("priorityClassName") not in absent)
+    priorities = (specs[each.title].priority for each in ranked)
     lowest = min((each for each in priorities if each >= 0), default=None)
     suspects = [
         each

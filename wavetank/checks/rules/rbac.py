@@ -12,6 +12,7 @@ from difflib import get_close_matches
 
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.locations import object_index
 from wavetank.checks.rules.near_grants import find_near_grant
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.calls import pod_spec_path
@@ -126,6 +127,8 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
             if elsewhere:
                 hint = f", but the account {name} is in namespace {elsewhere[0]}"
                 advice = f"set the subject's namespace to {elsewhere[0]}"
+                if _is_applied_anywhere(manifests, f"ServiceAccount {elsewhere[0]}/{name}"):
+                    severity, advice = Severity.NOTE, f"pass -n {namespace}, or {advice}"
             elif beside and namespace != "kube-system" and not binding.metadata.uid:
                 if _may_be_generated(manifests, namespace, name):
                     continue
@@ -144,6 +147,13 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
                 missing=f"ServiceAccount {namespace}/{name}",
                 field_path=f"subjects[{number}]",
             )
+
+
+def _is_applied_anywhere(manifests: Manifests, title: str) -> bool:
+    """Return whether an object is written by hand without a namespace, for ``kubectl apply -n``."""
+    index = object_index(manifests)
+    obj = index.named(title)
+    return bool(obj) and not (index.has_known_namespace(obj) or releases_of(manifests).of(obj))
 
 
 def _is_near(name: str, other: str) -> bool:
@@ -252,6 +262,8 @@ def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
     if workload.template_of.metadata.uid and not all(
         map(manifests.of_kind, ("RoleBinding", "ClusterRoleBinding"))
     ):
+        return False
+    if any(e.title.startswith(("RoleBinding ", "ClusterRoleBinding ")) for e in manifests.unread):
         return False
     spaces = {each.metadata.namespace for each in _bindings(manifests)}
     if any(policy.role_of(b) is None for s in spaces for b, _ in policy.bindings_of(user, s)):

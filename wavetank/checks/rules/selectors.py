@@ -80,6 +80,8 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
             target = port.target_port or port.port
             with_port = [each for each in reached if lists_port(each, target)]
             without_port = [each for each in reached if not lists_port(each, target)]
+            if service.spec.cluster_ip == "None":  # it routes nothing, and a Job's address is brief
+                without_port = [each for each in without_port if "Job" not in each.kind]
             if with_port and without_port and isinstance(target, int):
                 yield ManifestFinding(
                     WRONG_PODS,

@@ -5,26 +5,33 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import partial
 from typing import Any
 
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import SUFFIXES
+from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.contents import RENDER_FIX
 from wavetank.manifests.repository.helm import as_file, pull_chart, render_chart
 from wavetank.manifests.repository.kustomize import FILE_NAMES, Build, kustomization_in
-from wavetank.manifests.repository.plain_files import read_file
+from wavetank.manifests.repository.plain_files import parse_text, read_file
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.sources import KnownObjects, checkout_of, directory_in
 from wavetank.manifests.repository.workspace import Draft, expand_braces, matches_glob, merge_values
 from wavetank.manifests.unread import Obstacle
+from wavetank.support.errors import BadInput
 
 IN_CLUSTER = {"name": "in-cluster", "server": "https://kubernetes.default.svc"}
 
 _TOOLS = ("kustomize", "helm", "directory")
 _GLOB = re.compile(r"[*?[]")
 _PLUGIN_INPUT = (".cue", ".k", ".pkl", ".nix", ".gotmpl")
+
+_KUSTOMIZE_BUILD = re.compile(
+    r"((/bin/)?(ba)?sh -c )?kustomize build( \.| --enable-helm| --load-restrictor[= ]\w+)*"
+)
 
 
 def render_application(draft: Draft, owner: Document, _known: KnownObjects) -> None:
@@ -62,7 +69,7 @@ def _render_source(draft: Draft, owner: Document, source: Document) -> list[Docu
         if space.tree.is_file(path := f"{folder}/{name}"):
             merged = merge_values(source.item.plain(), space.settings(path).item.plain())
             source = Document.of(merged, source.place)
-    if source.item.plain().get("plugin") is not None:
+    if source.item.plain().get("plugin") is not None and not _is_kustomize(draft, source, folder):
         for path in space.files_below(folder):
             draft.take(path)
         draft.require_included(folder)
@@ -112,6 +119,35 @@ def _resolve(
         raise NotRendered(reason, RENDER_FIX, Obstacle.UNAVAILABLE)
     name = _expand(owner, source, name).lstrip("/")
     return folder and draft.space.within(folder if first else root, name)
+
+
+def _is_kustomize(draft: Draft, source: Document, folder: str) -> bool:
+    """Return whether the input defines the source's plugin as a mere ``kustomize build``."""
+    space, name = draft.space, source.get("plugin.name")
+    if not (name and kustomization_in(space, folder)):
+        return False
+    found: list[str] = []
+    for path in space.files:
+        with suppress(BadInput):
+            content = space.tree.read(path)
+            if b"generate:" in content and name.encode(errors="replace") in content:
+                found += _plugin_commands(space.text(path), name)
+    return bool(found) and all(map(_KUSTOMIZE_BUILD.fullmatch, found))
+
+
+def _plugin_commands(data: Any, name: str, key: object = "") -> Iterator[str]:
+    """Yield a plugin's commands, from a ConfigManagementPlugin, a ConfigMap or Helm values."""
+    if isinstance(data, str) and "generate:" in data:
+        for document in parse_text(name, data).documents:
+            yield from _plugin_commands(document.item.plain(), name)
+    elif isinstance(data, dict):
+        part = Document.of(data, SourceLocation(name, 1, 1))
+        for field, value in data.items():
+            if key == name and field in ("init", "generate"):
+                words = *part.get(f"{field}.command", []), *part.get(f"{field}.args", [])
+                yield " ".join(map(str, words)).strip()
+            else:
+                yield from _plugin_commands(value, name, part.name if field == "spec" else field)
 
 
 def _value_files(

@@ -4,22 +4,23 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import SUFFIXES
-from wavetank.manifests.located_yaml import Defect, ReaderWarning
+from wavetank.manifests.located_yaml import Defect, ReaderWarning, SourceLocation
 from wavetank.manifests.read import Manifests, read_documents
 from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.support.errors import BadInput
+from wavetank.support.namespaces import current_namespace
 
 PLACEHOLDER = re.compile(
     r"\$[{(]?[A-Za-z_]|\{\{|#\{|<[\w #:/.-]+>|__[A-Z]\w*__|%\w+%|ENC\[|[.-]invalid\b"
-    r"|\b(op|vault|ref\+\w+)://|(?i:change|replace)[-_ ]?(?i:me|with)|PLACEHOLDER|YOUR_"
+    r"|\b(op|vault|ref\+\w+)://|(?i:change|replace)[-_ ]?(?i:me|with)|PLACEHOLDER|YOUR[-_]"
     r"|^[A-Z]+(_[A-Z0-9]+)+$"
 )
 """Marks a value that a script or a tool replaces before the manifest is applied."""
@@ -98,11 +99,13 @@ class Environment:
     """Releases that run in one cluster.
 
     ``neighbours`` are the other releases of the repository that may run there too.
+    ``created`` locates the scripts and instructions that create further objects, by kind and name.
     """
 
     name: str
     releases: tuple[Release, ...]
     neighbours: tuple[Release, ...] = ()
+    created: Mapping[tuple[str, str], SourceLocation] = field(factory=dict)
 
     @property
     def digest(self) -> str:
@@ -136,6 +139,9 @@ class Environment:
         invalid = map(self.judge, found.unread)
         near = [document for each in self.neighbours for document in each.documents]
         elsewhere = {title: each.place for each in near for title in _supplied_by(each)}
+        for kind, name in sorted(self.created.keys() - {(d.kind, d.name) for d in documents}):
+            for namespace in ("*", current_namespace()):
+                elsewhere[f"{kind} {namespace}/{name}"] = self.created[kind, name]
         hosts = [each.place for each in near if each.kind in WORKLOAD_KINDS]
         if hosts and not any(each.kind in WORKLOAD_KINDS for each in documents):
             elsewhere[""] = hosts[0]  # it only adds to another environment

@@ -32,6 +32,7 @@ from wavetank.manifests.repository.helm import (
 from wavetank.manifests.repository.kustomize import FILE_NAMES, Build
 from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
+from wavetank.manifests.repository.setup_steps import SETUP_FILE, created_objects
 from wavetank.manifests.repository.substitution import substitute_known
 from wavetank.manifests.repository.unopened import empty_submodules, packaged_chart_name
 from wavetank.manifests.repository.workspace import Draft, Workspace
@@ -41,8 +42,9 @@ from wavetank.support.errors import BadInput
 
 DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
 _ASIDE = re.compile(
-    r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|\.?archived?|\.github)(/|$)"
+    r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|[._]?archived?|\.github)(/|$)"
 )
+_VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
 _PATCH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
 _VALUES = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
 _OTHER_TOOL = re.compile(r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$")
@@ -77,7 +79,9 @@ def read_repository(
             survey.texts += read_texts(name)
         elif tree.is_file(path):
             survey.texts.append((name, space.text(path)))
-    return Repository(group_roots(survey.roots()), tuple(dict.fromkeys(space.passed_over)))
+    created = survey.created_outside()
+    environments = tuple(evolve(each, created=created) for each in group_roots(survey.roots()))
+    return Repository(environments, tuple(dict.fromkeys(space.passed_over)))
 
 
 @frozen
@@ -103,6 +107,7 @@ class _Survey:
         self.charts: list[str] = []
         self.kustomizations: list[str] = []
         self.foreign: list[str] = []
+        self.setup_files: list[str] = []
         self.unread: list[Unread] = []
         self.in_builds: set[str] = set()
         self.seen: set[str] = set()
@@ -126,6 +131,7 @@ class _Survey:
         self.tops.append(top)
         found = [(os.path.normpath(p), why) for p, why in self.space.tree.walk(top, self._includes)]
         charts = [p[:-10] for p, _ in found if os.path.basename(p) == "Chart.yaml"]
+        self.setup_files += sorted(path for path, _ in found if SETUP_FILE.search(path))
         for path, problem in sorted(found):
             if any(path.startswith(c) and is_part_of_chart(self.space, c, path) for c in charts):
                 continue
@@ -156,7 +162,23 @@ class _Survey:
             place, fix = SourceLocation(path, 1, 1), "unpack it, or --exclude it"
             self.unread.append(Unread(f"chart {path}", "it is packaged", place, fix))
 
+    def created_outside(self) -> dict[tuple[str, str], SourceLocation]:
+        """Return the script or the instructions that create an object, by its kind and name."""
+        charts = {os.path.basename(os.path.dirname(self.real(each))) for each in self.charts}
+        for marker in self.charts:
+            with suppress(BadInput):
+                charts.add(self.space.settings(marker).get("name"))
+        return {
+            key: SourceLocation(path, 1, 1)
+            for path in self.setup_files
+            for key in created_objects(self._content(path).decode(errors="replace"), charts)
+        }
+
     def _includes(self, path: str) -> bool:
+        is_vendor = os.path.basename(path) == "vendor" and not self._is_top(path)
+        if is_vendor and any(self.space.tree.is_file(f"{path}/{e}") for e in _VENDOR_MARKERS):
+            self._leave_out(os.path.normpath(path), "it holds vendored libraries", "path")
+            return False
         if is_excluded := self.space.excludes(path):
             self._leave_out(os.path.normpath(path), "it is excluded", "path")
         return not is_excluded
@@ -366,9 +388,21 @@ class _Survey:
         for group in groups or ([[]] if parts else []):
             path = group[0].path if group else folder
             release = join_files(f"directory {path}", [r.releases[0] for r in (*group, *common)])
+            last = {each.key: each.place.file for each in release.documents}
+            once = (
+                d
+                for d in release.documents
+                if last[d.key] == d.place.file or not d.get("metadata.name")
+            )
+            release = evolve(release, documents=tuple(once))  # files may repeat what they share
             release = evolve(release, may_be_partial=is_aside or is_patch)
-            roots.append(Root(path, (release,), is_aside))
+            roots.append(Root(path, (release,), is_aside, project=self._project_of(folder)))
         return roots
+
+    def _project_of(self, folder: str) -> str:
+        readmes = (p for p in self.setup_files if os.path.basename(p).lower().startswith("readme"))
+        above = (os.path.dirname(each) for each in readmes if _is_below(folder, (each,)))
+        return max((each for each in above if not self._is_top(each or ".")), key=len, default="")
 
 
 def _is_below(folder: str, markers: Sequence[str]) -> bool:

@@ -8,8 +8,9 @@ share a cluster.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
+from itertools import takewhile
 
 from attrs import evolve, frozen
 
@@ -25,12 +26,14 @@ class Root:
 
     ``is_separate``: it is checked alone, as an example is, or a chart whose namespace is unknown.
     ``is_overlay``: it is a kustomization that was found in a directory, and not named by the user.
+    ``project``: for plain files, the nearest subdirectory of the input that has a README.
     """
 
     path: str
     releases: tuple[Release, ...]
     is_separate: bool = False
     is_overlay: bool = False
+    project: str = ""
 
     @cached_property
     def objects(self) -> dict[tuple[str, str, str], Document]:
@@ -96,6 +99,36 @@ def _by_cluster(root: Root) -> Iterator[Root]:
             yield evolve(root, path=path, releases=tuple(releases))
 
 
+def _pools(
+    roots: Sequence[Root], rivals: Mapping[Root, set[Root]], nodes: Sequence[Root]
+) -> Iterator[list[Root]]:
+    """Split roots by cluster. If projects conflict, as samples do, each stands alone."""
+    is_collection = any(
+        a.project and b.project not in ("", a.project)
+        for a in roots
+        for b in rivals[a]
+        if b in roots
+    )
+    pools: dict[tuple[str, str], list[Root]] = {}
+    for each in roots:
+        pools.setdefault((each.releases[0].cluster, each.project * is_collection), []).append(each)
+    for (cluster, _), pool in pools.items():
+        yield pool + [r for r in nodes if r not in pool and r.releases[0].cluster == cluster]
+
+
+def _homes_of(root: Root, groups: list[list[Root]]) -> list[list[Root]]:
+    """Return the alternatives that a root without rivals joins: the nearest in the file tree."""
+
+    def depth(other: Root) -> int:
+        pairs = zip(root.path.split("/"), other.path.split("/"), strict=False)
+        return len(list(takewhile(lambda pair: pair[0] == pair[1], pairs)))
+
+    depths = [max(map(depth, group), default=0) for group in groups]
+    first, *others = (g for g, own in zip(groups, depths, strict=True) if own == max(depths))
+    spaces = root.namespaces
+    return [first, *(g for g in others if not spaces or any(spaces & r.namespaces for r in g))]
+
+
 def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
     """Return the environments. Each root is in at least one."""
     roots = [each for root in found for each in _by_cluster(root)]
@@ -107,15 +140,12 @@ def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
     if any(rivals[each] & overlays for each in overlays):  # which of them go together is unknown
         separate |= overlays
     groups = []
-    for cluster in dict.fromkeys(each.releases[0].cluster for each in roots):
-        pool = [r for r in roots if r not in separate and r.releases[0].cluster == cluster]
-        common = [each for each in pool if rivals[each].isdisjoint(pool)]
-        first, *others = separate_alternatives([r for r in pool if r not in common]) or [[]]
-        groups.append(first + common)
-        for group in others:
-            used = {name for each in group for name in each.namespaces}
-            groups.append(group + [r for r in common if r.namespaces & used or not r.namespaces])
     nodes = [r for r in roots if r not in separate and {key[0] for key in r.objects} == {"Node"}]
+    for pool in _pools([each for each in roots if each not in separate], rivals, nodes):
+        common = [each for each in pool if rivals[each].isdisjoint(pool)]
+        alternatives = separate_alternatives([r for r in pool if r not in common]) or [[]]
+        homes = {each: _homes_of(each, alternatives) for each in common}
+        groups += [group + [r for r in common if group in homes[r]] for group in alternatives]
     groups += [[each, *nodes] for each in roots if each in separate]
     environments = []
     for group in filter(None, groups):

@@ -1,0 +1,48 @@
+"""Finds what a repository's scripts and instructions create outside its manifests."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+
+SETUP_FILE = re.compile(r"(\.(md|rst|adoc|sh|bash|ps1|mk|tf)|Makefile|[Jj]ustfile)$")
+
+HELM_RELEASE = "helm"
+"""Stands for the kind of a remote chart's release, whose name prefixes those of its objects."""
+
+_KINDS = {"secret": "Secret", "configmap": "ConfigMap", "serviceaccount": "ServiceAccount"}
+_KINDS |= {"cm": "ConfigMap", "sa": "ServiceAccount"}
+_COMMAND = re.compile(r"\b(kubectl|oc|helm) ([^\n|;&`]{1,2000})")
+_WITH_VALUE = re.compile(
+    r"-[nfo]|--(namespace|(kube-)?context|kubeconfig|values|version|repo|type|timeout"
+    r"|cert|key|(from|set|docker)[\w-]*)"
+)
+_TERRAFORM = re.compile(
+    r'resource "kubernetes_(secret|config_map|service_account)(?:_v1)?"[^}]{0,500}?'
+    r'\sname\s*=\s*"([a-z0-9.-]+)"'
+)
+
+
+def created_objects(text: str, own_charts: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the kind and name of each. An install of one of ``own_charts`` adds nothing unknown."""
+    for kind, name in _TERRAFORM.findall(text):
+        yield _KINDS[kind.replace("_", "")], name
+    if not (commands := _COMMAND.findall(re.sub(r"\\\r?\n", " ", text))):
+        return
+    values = dict(re.findall(r"""\b(\w+)=["']?([a-z0-9.-]+)""", text))
+    for tool, line in commands:
+        words = re.sub(r"\$[{(]?(\w+)[})]?", lambda m: values.get(m[1], "$"), line).split()
+        arguments = [
+            word.strip("\"'")
+            for before, word in zip(("", *words), words, strict=False)
+            if not (word.startswith("-") or _WITH_VALUE.fullmatch(before))
+        ]
+        match arguments:
+            case ["create", "secret", _, name, *_]:
+                yield "Secret", name
+            case ["create", kind, name, *_] if kind in _KINDS:
+                yield _KINDS[kind], name
+            case ["install" | "upgrade", name, chart, *_] if tool == "helm":
+                remote = re.fullmatch(r"(?:oci://\S+|\w[\w-]*)/([\w-]+)", chart)
+                if remote and not {name, remote[1]}.intersection(own_charts):
+                    yield HELM_RELEASE, name
