@@ -167,9 +167,13 @@ def test_the_value_of_an_option_is_no_host(command):
 
 
 def test_files_may_repeat_an_object():
-    files = {"k8s/a.yaml": [workload(), SECRET], "k8s/b.yaml": [SECRET]}
+    space = obj("Namespace", "shop")
+    files = {
+        "k8s/a.yaml": [workload(), SECRET, space],
+        "k8s/b.yaml": [SECRET, space | {"spec": {}}],
+    }
     assert not unread(read(as_files(files)))
-    assert unread(read(as_files({"k8s/b.yaml": [SECRET] * 2}))) == {
+    assert unread(read(as_files({"k8s/b.yaml": [SECRET, SECRET | {"type": "a"}]}))) == {
         "Secret default/store": "invalid"
     }
 
