@@ -3,14 +3,14 @@
 import pytest
 
 from tests.support.real_programs import control_plane
-from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.scenarios.seed_corpus import Scenario, real_seeds
 from wavetank.worlds import model_named
 
 pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.real.invariants import real_checker
 from wavetank.real.releases import find_release
-from wavetank.real.trials import Trial, play
+from wavetank.real.trials import Trial, play, trial_of
 
 CORRECT = {
     "a dependent that is created during a foreground deletion waits for the others": (
@@ -52,6 +52,13 @@ DEFECTIVE = {
 def played(recipe, script, components):
     trial = Trial(Scenario(recipe, tuple(script.split("; "))), components)
     return play(trial, real_checker(model_named("kube")), find_release(control_plane()))
+
+
+def test_a_seed_starts_on_the_second_only_if_it_says_so():
+    seed = next(each for each in real_seeds() if each.on_the_second)
+    kube = model_named("kube")
+    assert trial_of(kube, Scenario.from_json(seed.to_json())).phase == 0
+    assert trial_of(kube, Scenario(seed.recipe, seed.script)).phase > 0
 
 
 @pytest.mark.slow

@@ -137,7 +137,8 @@ def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
     names = [name for name in _components_about(scenario) if name in present]
     if not names and "subject" not in scenario.recipe:
         names = [name for name in present if name.endswith("-controller")][:1] or [*present[:1]]
-    return Trial(scenario, tuple(dict.fromkeys(names))) if names else None
+    phase = 0.0 if scenario.on_the_second else PHASE
+    return Trial(scenario, tuple(dict.fromkeys(names)), phase) if names else None
 
 
 def new_trial(

@@ -29,18 +29,21 @@ class Scenario:
     """A cluster's ``recipe`` and a ``script``. ``steps`` estimates the actions that it takes.
 
     A seed that ``is_written`` was made so that a mistake has a visible consequence. Coverage does
-    not measure that, so it stays in the corpus even if it adds no conditions.
+    not measure that, so it stays in the corpus even if it adds no conditions. With
+    ``on_the_second``, real programs start at a whole second, so that a new object's age is zero.
     """
 
     recipe: Recipe
     script: tuple[str, ...]
     steps: int = TYPICAL_STEPS
     is_written: bool = False
+    on_the_second: bool = False
 
     def to_json(self) -> str:
         """Return the scenario as a line of a seed file."""
         data = {"cluster": self.recipe, "script": "; ".join(self.script), "steps": self.steps}
-        return json.dumps(data | {"written": True} if self.is_written else data)
+        flags = {"written": self.is_written, "on_the_second": self.on_the_second}
+        return json.dumps(data | {name: True for name, is_set in flags.items() if is_set})
 
     @classmethod
     def from_json(cls, line: str) -> Scenario:
@@ -48,7 +51,11 @@ class Scenario:
         data = json.loads(line)
         script = tuple(filter(None, map(str.strip, data["script"].split(";"))))
         return cls(
-            data["cluster"], script, data.get("steps", TYPICAL_STEPS), data.get("written", False)
+            data["cluster"],
+            script,
+            data.get("steps", TYPICAL_STEPS),
+            data.get("written", False),
+            data.get("on_the_second", False),
         )
 
 

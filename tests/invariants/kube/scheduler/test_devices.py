@@ -147,5 +147,5 @@ def test_the_models_scheduler_is_not_expected_to_allocate():
 def test_only_real_hunts_get_the_subject_and_its_seeds():
     assert "device_allocation" not in all_subjects()
     own = real_seeds()[len(shipped_seeds()) :]
-    assert "device_allocation" in {each.recipe["subject"] for each in own}
+    assert "device_allocation" in {each.recipe.get("subject") for each in own}
     assert "device_allocation" not in {each.recipe.get("subject") for each in shipped_seeds()}
