@@ -244,8 +244,12 @@ class OperatorHunt:
         """Return whether to stop. Only a time limit cuts off the runs that a pass needs."""
         if budget.seconds is not None and time.perf_counter() - began > budget.seconds:
             return True
-        may_pass = self._has_effects and not (self.undecided or self.screening.doubts)
-        return self._has_done_enough(budget) and not (may_pass and any(self._order.omissions()))
+        if not self._has_done_enough(budget):
+            return False
+        return not (self._may_pass() and any(self._order.omissions()))
+
+    def _may_pass(self) -> bool:
+        return self._has_effects and not (self.undecided or self.screening.doubts)
 
     def _has_done_enough(self, budget: Budget) -> bool:
         return budget.steps is not None and self.steps > budget.steps

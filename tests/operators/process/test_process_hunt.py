@@ -8,6 +8,7 @@ import pytest
 
 from tests.paths import ROOT
 from wavetank.cli import main
+from wavetank.hunts.budget import Budget
 
 pytest.importorskip("h11", reason="pip install h11")
 
@@ -234,3 +235,10 @@ def test_an_operator_that_does_not_start_is_bad_input(program, message):
 def test_bad_arguments(arguments, message, capsys):
     assert main(["hunt", "--no-save", *arguments]) == 2
     assert message in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_an_undecided_hunt_keeps_to_its_runs(tmp_path):
+    hunt = hunt_for(tmp_path, "def reconcile(queue): create('first')", max_runs=1)
+    hunt.premature[frozenset()] = "a later retry could mend it"
+    assert hunt.go(Budget(), 0).runs == 1

@@ -230,6 +230,9 @@ class ProcessHunt(OperatorHunt):
             return bool(self._widened) and operations not in self._widened
         return self._phase == "shrinking"
 
+    def _may_pass(self) -> bool:
+        return super()._may_pass() and not (self.unrepeated or self.premature)
+
     def _has_done_enough(self, budget: Budget) -> bool:
         is_enough = self.max_runs is not None and self.runs >= self.max_runs
         return is_enough or super()._has_done_enough(budget)

@@ -52,7 +52,7 @@ class ParallelProcessHunt(ProcessHunt):
         self.jobs = jobs
         self._pending: dict[ForkedCall[_Report], Attempt] = {}
         self._reported: dict[Attempt, dict[str, str]] = {}
-        self._is_over: Callable[[], bool] = lambda: False
+        self._budget, self._began = Budget(), 0.0
 
     def go(
         self,
@@ -62,7 +62,7 @@ class ParallelProcessHunt(ProcessHunt):
         on_progress: Callable[[], None] = lambda: None,
     ) -> OperatorHuntResult:
         """Run plans until ``findings`` different violations are found or the budget is spent."""
-        self._is_over = partial(super()._is_spent, budget, time.perf_counter())
+        self._budget, self._began = budget, time.perf_counter()
         try:
             return super().go(budget, seed, findings, on_progress)
         finally:
@@ -78,10 +78,11 @@ class ParallelProcessHunt(ProcessHunt):
         for attempt in super()._plans(seed):
             if self.jobs == 1 or attempt[1] == () or not self._delegate(attempt):
                 yield attempt
-            while len(self._pending) >= self.jobs:
+            # Beyond the budget, each result decides whether another run is needed.
+            while len(self._pending) >= (1 if self._has_done_enough(self._budget) else self.jobs):
                 yield from self._collect(None)
             yield from self._collect(0)
-            if self._is_over():
+            if super()._is_spent(self._budget, self._began):
                 break
         while self._pending:
             yield from self._collect(None)
