@@ -378,3 +378,22 @@ def test_an_unchanged_chart_is_rendered_if_it_may_deploy_local_files(source, unr
     apps = chart("apps", obj("Application", "db", "argoproj.io/v1alpha1", spec=spec))
     code, _, change = judge(apps | web("v1"), web("v2"))
     assert (code, len(change["untouched"])) == (0, unread)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(
+    not (shutil.which("kustomize") or shutil.which("kubectl")), reason="needs kustomize"
+)
+def test_a_directory_that_is_no_longer_listed_is_pruned(judge):
+    url = "https://example.com/shop.git"
+    git("remote", "add", "origin", url)
+    spec = {"source": {"repoURL": url, "path": "k8s/apps"}}
+    old = {
+        "k8s/app.yaml": [obj("Application", "shop", "argoproj.io/v1alpha1", spec=spec)],
+        "k8s/apps/kustomization.yaml": "resources: [web.yaml, shared]",
+        "k8s/apps/web.yaml": [idle(**READS)],
+        "k8s/apps/shared/kustomization.yaml": "resources: [settings.yaml]",
+        "k8s/apps/shared/settings.yaml": [settings(meta={"namespace": "default"})],
+    }
+    code, _, change = judge(old, {"k8s/apps/kustomization.yaml": "resources: [web.yaml]"})
+    assert (code, change["removed"]) == (1, ["ConfigMap default/settings"])

@@ -161,10 +161,27 @@ def pair_environments(old: Repository, new: Repository) -> Iterator[Pair]:
     for each in new.environments:
         before = regrouped(partners.get(each, evolve(each, releases=())), each)
         model = next((a for a, b in ranked if b is each), before)
-        yield Pair(before, each) if before.releases else Pair(model, each, is_upgrade=False)
+        pair = Pair(_without_unlisted(before, each), _without_unlisted(each, before))
+        yield pair if before.releases else Pair(model, each, is_upgrade=False)
     for each in (each for each in old.environments if each not in partners.values()):
         nothing = Environment(each.name, ())
         yield Pair(regrouped(each, nothing), nothing)
+
+
+def _without_unlisted(own: Environment, other: Environment) -> Environment:
+    """Drop the directories that a Flux or Argo CD release lists only in the other version.
+
+    Their files are in both versions, but their objects are pruned, or not yet installed.
+    """
+    names, known = ({each.name for each in env.releases} for env in (own, other))
+    listed = _documents(tuple(each for each in other.releases if each.owner and each.name in names))
+    unlisted = listed.keys() - _documents(tuple(each for each in own.releases if each.owner)).keys()
+    dropped = set[str]()
+    for each in own.releases:
+        is_loose = each.name not in known and any(d.title in unlisted for d in each.documents)
+        if each.owner.place.release in dropped if each.owner else is_loose:
+            dropped.add(each.name)
+    return evolve(own, releases=tuple(each for each in own.releases if each.name not in dropped))
 
 
 def _unique_releases(repository: Repository) -> dict[str, Release]:

@@ -35,7 +35,7 @@ def _may_deploy_local_files(template: bytes) -> bool:
         return False
     sources = [each for each in _CHART_SOURCE.findall(template) if re.search(rb'\bchart[:"]', each)]
     is_local = any(re.search(rb"(?i)path|\bif\b", each) for each in sources)
-    return is_local or len(sources) != count or b"sources:" in template
+    return is_local or len(sources) != count or b" sources:" in template
 
 
 class _LazyRenderer(Renderer):
