@@ -338,10 +338,11 @@ def test_an_invalid_workload_is_neither_a_user_nor_simulated(judge):
     assert (code, found, change["simulated"]) == (2, {}, [])
 
 
-@pytest.mark.parametrize("is_default", [False, True])
-def test_a_class_that_nothing_uses_needs_no_simulation(is_default, judge):
+@pytest.mark.parametrize(("is_default", "count"), [(False, 1), (True, 2)])
+def test_a_class_is_simulated_with_its_users(is_default, count, judge):
     added = obj("PriorityClass", "gold", "scheduling.k8s.io/v1", value=1, globalDefault=is_default)
-    assert bool(judge([idle()], [idle(), added])[2]["simulated"]) == is_default
+    old = [idle(), idle("user", pod={"priorityClassName": "gold"})]
+    assert len(judge(old, [*old, added])[2]["simulated"]) == count
 
 
 def test_the_summary_names_the_changed_objects_and_a_rename(run):

@@ -171,8 +171,10 @@ def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
     changed |= pair.changed | pair.orphans
     for name, sources in (*generated_secrets(old).items(), *generated_secrets(new).items()):
         changed.update(name for each in sources if each.source.title in pair.changed)
+    classes = _users_of_classes(pair)
+    changed.update(name for users in classes.values() for name in sorted(users)[:MAX_DEPENDENTS])
     indexes, found = (neighbourhoods_of(old), neighbourhoods_of(new)), set(changed)
-    changed -= _unused_classes(pair)
+    changed -= classes.keys()
     for index in indexes:
         found |= index.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})
         found.update(sorted(index.dependents(changed) - changed)[:MAX_DEPENDENTS])
@@ -181,17 +183,14 @@ def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
     return found
 
 
-def _unused_classes(pair: Pair) -> set[str]:
-    """Return the changed classes that are not the default, and that no other object names."""
+def _users_of_classes(pair: Pair) -> dict[str, set[str]]:
+    """Return the objects that name each changed class. A default class can affect any."""
     documents = (*pair.before.values(), *pair.after.values())
     return {
-        name
+        name: {e.title for e in documents if f'"{name.partition(" ")[2]}"' in e.text} - {name}
         for name in pair.changed
         if name.startswith(("StorageClass ", "PriorityClass ", "RuntimeClass "))
-        if not any(
-            _DEFAULT_CLASS.search(e.text) if e.title == name else name.partition(" ")[2] in e.text
-            for e in documents
-        )
+        if not any(e.title == name and _DEFAULT_CLASS.search(e.text) for e in documents)
     }
 
 
