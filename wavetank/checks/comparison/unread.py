@@ -49,7 +49,10 @@ def judge_touched(unread: Unread, before: Sequence[Unread], pair: Pair) -> Unrea
 def removed_unread(pair: Pair, new: Repository) -> Iterator[Unread]:
     """Yield the removed releases whose objects, which others may still need, were never seen."""
     names, digests = {each.name for each in pair.new.releases}, {e.digest for e in new.unread}
+    broken = {each.name for each in pair.new.releases if each.unread and not each.documents}
     for release in (each for each in pair.old.releases if each.tool and each.name not in names):
+        if release.owner and release.owner.place.release in broken:
+            continue  # what deploys it is reported as unread
         for each in release.unread if pair.is_upgrade and names else ():
             if (
                 each.obstacle in (Obstacle.UNAVAILABLE, Obstacle.EXCLUDED)
