@@ -16,7 +16,6 @@ from wavetank.operators.process.hunt import ProcessHunt
 from wavetank.operators.process.volume_files import replace_files
 from wavetank.operators.python_pod import pod_settings
 from wavetank.operators.status import complaints_of
-from wavetank.operators.summary import Coverage
 from wavetank.operators.user_operations import custom_resources_of
 from wavetank.serve.controller_selection import with_controllers
 
@@ -93,7 +92,7 @@ def test_only_generated_nodes_are_fitted_to_the_samples(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_pending_pod_names_what_it_lacks(tmp_path):
+def test_a_pod_that_lacks_an_object_rules_out_a_pass(tmp_path):
     source = """
     def reconcile(site):
         mount = {"name": "v", "mountPath": "/v"}
@@ -101,8 +100,10 @@ def test_a_pending_pod_names_what_it_lacks(tmp_path):
                 "volumes": [{"name": "v", "configMap": {"name": "scripts"}}]}
         ask("POST", "/api/v1/namespaces/default/pods", child(site, "p", spec=spec))
     """
-    (pending,) = Coverage.of(after_creation(hunt_for(tmp_path, source)).tank).pending_pods
-    assert "scripts" in pending
+    hunt = hunt_for(tmp_path, source)
+    hunt.note_attempt(OperatorPlan(0, hunt.user.scenarios()[0].operations), ())
+    (doubt,) = hunt.screening.doubts
+    assert '"scripts" not found) never starts' in doubt
 
 
 @pytest.mark.slow

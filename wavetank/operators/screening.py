@@ -17,6 +17,7 @@ from wavetank.operators.oracle import Oracle
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.request_text import format_names
 from wavetank.operators.status import custom_resources_in, refuses_its_spec
+from wavetank.operators.summary import Coverage
 from wavetank.operators.user_operations import GeneratedUser, User, UserOperation
 from wavetank.serve.unenforced import uncalled_webhooks
 from wavetank.support.errors import BadInput
@@ -90,6 +91,9 @@ class Screening:
             return
         doubts = self.oracle.doubts(outcome)
         doubts += self.oracle.complaints(outcome) if is_first or plan.errands[-1] == UPGRADE else []
+        pending = Coverage.of(outcome.tank).pending_pods if is_first else ()
+        if stuck := next((each for each in pending if each.endswith(" not found)")), ""):
+            doubts.append(f"{stuck} never starts; if users supply that, add it to the manifests")
         if is_first or not self.doubts:
             after = "" if is_first else f" after a user {plan.errands[-1].words}"
             self.doubts |= dict.fromkeys(f"without faults{after}, {each}" for each in doubts)
