@@ -205,7 +205,7 @@ class OperatorHunt:
     def _shortfall(self) -> Iterator[str]:
         """Yield why the runs so far are too few for a pass."""
         wanted = {each.what for ways in FAULT_TYPES.values() for each in ways} - {*self.without}
-        if omitted := ", ".join(self._order.omissions()):
+        if not self.screening.lacks_webhook and (omitted := ", ".join(self._order.omissions())):
             yield f"the hunt ended before it tested {omitted}; give it a larger budget"
         elif wanted and not (self.has_injected or self.screening.doubts):
             yield "no fault took effect; select others with --faults, or give it a larger budget"
