@@ -34,11 +34,15 @@ def causes_of_sent(
 
 
 def causes_of_manifest(obj: Any, api_version: str, disabled: frozenset[str]) -> Iterator[Cause]:
-    """Yield the errors of :func:`causes_of_sent`, and those that appear once it has a UID."""
+    """Yield the errors of :func:`causes_of_sent`, and those of giving it a UID and node ports."""
     yield from causes_of_sent(obj, api_version, disabled)
     if obj.kind == "Job":
         job = evolve(obj, metadata=evolve(obj.metadata, uid="the UID of the new Job"))
         yield from new_selector_is_good(with_own_selector(job, CURRENT.job_labels))
+    for number, port in enumerate(obj.spec.ports if obj.kind == "Service" else ()):
+        if not 0 <= (node_port := port.rest.get("nodePort") or 0) <= 65535:
+            what = f"expected 1 to 65535, found {node_port}"  # whatever the cluster's range is
+            yield Cause(f"spec.ports[{number}].nodePort", INVALID, what)
 
 
 def asked_of_clients(

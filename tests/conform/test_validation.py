@@ -9,9 +9,11 @@ from tests.conform.known_differences import RECORDED, complaints
 from wavetank.cli import main
 from wavetank.conform.json_lines import read_json_lines
 from wavetank.conform.validation.mutations import mutated, mutations, valid_objects
+from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.client_rules.walk import RULES, constraints
 from wavetank.model.api.kinds import KINDS
 from wavetank.model.api.schema.openapi import struct
+from wavetank.support.errors import BadInput
 
 RECORDING = "fresh/validation_9127"
 
@@ -54,3 +56,11 @@ def test_a_wrong_decision_is_reported_with_its_mutation(tmp_path, capsys):
 @pytest.mark.slow
 def test_a_sixth_of_the_recording_differs_only_as_listed():
     assert complaints(RECORDING, every=6) == []
+
+
+def test_a_manifest_needs_a_node_port_that_can_be_allocated():
+    """A dry run skips the allocator, so the recordings accept any number."""
+    spec = {"type": "NodePort", "ports": [{"port": 80, "nodePort": 70000}]}
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": spec}
+    with pytest.raises(BadInput, match="nodePort: expected 1 to 65535"):
+        read_manifests_text([("web.json", json.dumps(service))])

@@ -74,7 +74,7 @@ ServiceAccountTokenProjection path:inside,visible
 VolumeProjection ?configMap|downwardAPI|secret|serviceAccountToken
 
 ScopedResourceSelectorRequirement operator:!,In|NotIn|Exists|DoesNotExist
-ServiceSpec healthCheckNodePort:1..65535 ports.nodePort:1..65535
+ServiceSpec healthCheckNodePort:1..65535
 -RelaxedServiceNameValidation Service metadata.name:label1035
 +StrictIPCIDRValidation ServiceSpec externalIPs:strict loadBalancerSourceRanges:strict
 +StrictIPCIDRValidation EndpointAddress,HostAlias ip:strict

@@ -31,12 +31,13 @@ def test_so_is_a_file_of_nothing(name: str, capsys: Printed) -> None:
 
 @pytest.mark.slow
 def test_workloads_that_are_not_run_are_no_green(tmp_path: Path, capsys: Printed) -> None:
-    old = {"apiVersion": "v1beta3", "kind": "ReplicationController", "metadata": {"name": "old"}}
+    old = {"apiVersion": "apps.openshift.io/v1", "kind": "DeploymentConfig"}
+    old |= {"metadata": {"name": "old"}, "spec": {"template": {"spec": {"containers": []}}}}
     path = tmp_path / "old.json"
     path.write_text(json.dumps(old))
     web = str(MANIFESTS / "58_only_statefulset_and_daemonset.yaml")
     assert main(["check", str(path), web, "--budget", "100", "--no-save"]) == 3
-    assert "kinds that are not modelled): ReplicationController (1)" in capsys.readouterr().out
+    assert "not modelled): DeploymentConfig.apps.openshift.io (1)" in capsys.readouterr().out
 
 
 def test_a_defect_that_is_not_found_is_missed(folder: Path, capsys: Printed) -> None:
