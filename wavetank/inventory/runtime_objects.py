@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from attrs import evolve
 
+from wavetank.inventory.calls import mounted_files
 from wavetank.inventory.container_settings import command_line_of, containers_of, environment_of
 from wavetank.inventory.generated_secrets import SECRET_SOURCES
 from wavetank.inventory.permissions import account_name_of, policy_of, user_of
@@ -56,6 +57,15 @@ def grants(manifests: Manifests, verbs: tuple[str, ...], resources: tuple[str, .
 def has_operator(manifests: Manifests) -> bool:
     """Return whether pods may appear that no workload of the manifests describes."""
     return manifests.may_make_more_pods or grants(manifests, ("create",), WORKLOAD_RESOURCES)
+
+
+def sets_labels(manifests: Manifests, workload: Workload, keys: Sequence[str]) -> bool:
+    """Return whether a command or a mounted script of the workload puts these labels on pods."""
+    files = (text for _, _, text in mounted_files(manifests, workload))
+    return any(
+        re.search(r"\bkubectl\b.{0,200} label ", text) and all(f"{key}=" in text for key in keys)
+        for text in (_settings(manifests, workload), *files)
+    )
 
 
 def has_named_creator(manifests: Manifests, title: str) -> bool:

@@ -123,12 +123,21 @@ def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
         ):
             yield f"depending on the install namespace, {releases.of(obj)}"
     has_no_pods = all(each.namespace != namespace for each in all_pod_sources(manifests))
+    services = (
+        e for e in manifests.of_kind("Service") if kind == "Pod" and kind_and_key_of(e) == user
+    )
+    selected = {value for each in services for value in each.spec.selector.values()}
+    selected -= {each.name for each in all_pod_sources(manifests)}
     for other, place in manifests.elsewhere.items():
         its_kind, its_namespace, its_name = _parts(other)
         is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
         has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
         is_same |= its_kind == HELM_RELEASE and f"{name}-".startswith(f"{its_name}-")
-        if (is_same or has_pods) and (is_movable or its_namespace in (namespace, "default")):
+        is_selected = its_name in selected and its_kind in KINDS_WITH_PODS
+        may_meet = is_movable or its_namespace in (namespace, "default")
+        if ((is_same or has_pods) and may_meet) or (
+            is_selected and namespace in (its_namespace, "default")
+        ):
             yield place.release or f"file {place.file}"
 
 

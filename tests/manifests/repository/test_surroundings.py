@@ -200,3 +200,23 @@ def test_ports_copied_from_another_subcommand_prove_nothing(command, weight):
     own, other = (container(args=[e], ports=[{"containerPort": 90}]) for e in ("api", command))
     found = verdicts({"a.yaml": [workload(own), workload(other, name="other"), service()]})
     assert found == [f"{weight} service-target-port-missing"]
+
+
+def test_bundles_at_the_top_are_alternatives_but_one_duplicate_is_a_mistake():
+    small, large = ([workload(name=each, replicas=n) for each in "ab"] for n in (1, 2))
+    found = read(as_files({"all.yaml": large, "quick.yaml": small}))
+    assert len(replicas(found)) == 2 and not unread(found)
+    assert unread(read(as_files({"quick.yaml": small[:1]}))) == {"Deployment default/a": "invalid"}
+
+
+@pytest.mark.parametrize("key", ["shard", "rack"])
+def test_a_pod_may_label_itself_for_a_service(key):
+    web = workload(container(command=["sh", "-c", f"kubectl label pod $POD {key}=0"]))
+    found = verdicts({"a.yaml": [web, service(selector={"app": "web", "shard": "0"})]})
+    assert found == ["error service-selects-no-pods"] * (key == "rack")
+
+
+def test_a_service_may_select_a_workload_that_is_checked_separately():
+    extra = [workload(name="tool"), service("outside", type="NodePort")]
+    assert verdicts({"examples/a.yaml": extra}) == ["error service-selects-no-pods"]
+    assert verdicts({"k8s/a.yaml": [workload()]}) == ["note service-selects-no-pods"]

@@ -23,7 +23,7 @@ from wavetank.invariants.operations.object_intent import (
     statefulset_pod_resolves_in_dns,
 )
 from wavetank.inventory.calls import all_calls
-from wavetank.inventory.runtime_objects import grants, has_operator
+from wavetank.inventory.runtime_objects import grants, has_operator, sets_labels
 from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -158,6 +158,8 @@ def _judge_empty_service(
         lacking = [key for key in wanted if each.labels.get(key) != wanted[key]]
         if len(lacking) == len(wanted) or any(key in each.labels for key in lacking):
             continue
+        if sets_labels(manifests, each, lacking):
+            return None, ""
         if all(_ROLE_LABEL.search(key + wanted[key]) for key in lacking):
             if grants(manifests, ("patch", "update"), ("pods",)):
                 return None, ""

@@ -14,7 +14,7 @@ from attrs import evolve, frozen
 from wavetank.manifests.file_tree import SUFFIXES, FileTree
 from wavetank.manifests.files import read_texts
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.manifests.repository.contents import VALUES_FIX, Release, Repository
+from wavetank.manifests.repository.contents import VALUES_FIX, WORKLOAD_KINDS, Release, Repository
 from wavetank.manifests.repository.deployers import follow, is_deployer
 from wavetank.manifests.repository.grouping import (
     Root,
@@ -362,11 +362,23 @@ class _Survey:
         named = folders.pop("", [])
         if self.texts:  # what the user names is always read
             yield _Candidate(self.space.paths[0], (), lambda _: self._read_named(named), True)
+        elif len(self.tops) == 1 and self._has_bundles(named):
+            folders[self.tops[0]] = named
         elif named:
             yield _Candidate(self.tops[0], tuple(named), self._read_named, True)
         for folder, files in folders.items():
             deploys = any(DEPLOYS.search(self._content(path)) for path in files)
             yield _Candidate(folder, tuple(files), partial(self._read_directory, folder), deploys)
+
+    def _has_bundles(self, files: Sequence[str]) -> bool:
+        """Return whether a file repeats several workloads, as another way to install them does."""
+        seen: set[object] = set()
+        for path in files:
+            own = {d.key for d in read_file(self.space, path).documents if d.kind in WORKLOAD_KINDS}
+            if len(own & seen) > 1:
+                return True
+            seen |= own
+        return False
 
     def _read_named(self, files: Sequence[str]) -> list[Root]:
         """Read the files that the user gave, which are one input: a duplicate is an error."""
