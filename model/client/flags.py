@@ -22,11 +22,15 @@ BUDGET_CONDITIONS = "budget-conditions"
 CRON_JOB_LOOKUP = "cronjob-finds-existing-job"
 """A flag of the model only. With 1, the CronJob controller has the fix of 1.37 for anomaly T22."""
 
+NO_TAINT_RETRY = "cordon-taint-skips-retry"
+"""A flag of the model only. With 1, a failed update of the cordon taint is dropped (H20)."""
+
 FLAGS: FrozenMap[str, int] = FrozenMap(
     {
         BUDGET_CONDITIONS: 0,
         CRON_JOB_LOOKUP: 0,
         FULL_STATUS: 0,
+        NO_TAINT_RETRY: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,
         "node-monitor-grace-period": 50,
@@ -34,6 +38,9 @@ FLAGS: FrozenMap[str, int] = FrozenMap(
     }
 )
 """The default value of each flag. Periods are in seconds."""
+
+MODEL_FLAGS = frozenset(name for name, default in FLAGS.items() if not default)
+"""The switches of the model only, which are off by default. A real program would reject them."""
 
 
 def are_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:

@@ -9,8 +9,10 @@ from __future__ import annotations
 
 from wavetank.model.api.node import Node
 from wavetank.model.api.selectors import Taint
-from wavetank.model.client.asks import Reconciling
+from wavetank.model.apiserver.requests import Get
+from wavetank.model.client.asks import Reconciled, Reconciling
 from wavetank.model.client.controller import controller
+from wavetank.model.client.flags import NO_TAINT_RETRY
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
@@ -31,8 +33,18 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Add or remove the unschedulable taint on one node."""
     node = view.get(Node, key)
     if node is not None and (wanted := with_cordon_taint(node, view.now)) is not node:
+        if view.flag(NO_TAINT_RETRY):
+            return (yield from _update_without_retry(view, wanted))
         yield view.update(wanted)
     return None
+
+
+def _update_without_retry(view: View, wanted: Node) -> Reconciling:
+    """Read the node and update it. As upstream, only a conflict is retried (anomaly H20)."""
+    response = yield Get(Node.kind, wanted.metadata.name)
+    if response.ok:
+        response = yield view.update(wanted)
+    return None if response.ok or response.code == 409 else Reconciled(note="the error is dropped")
 
 
 CORDON_TAINT = controller("cordon-taint-controller", Node, reconcile)

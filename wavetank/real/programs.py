@@ -8,7 +8,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
+from wavetank.model.client.flags import MODEL_FLAGS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.start import binds_claims
 from wavetank.model.controllers.root_ca import PLACEHOLDER_CERTIFICATE, ROOT_CA_PUBLISHER
@@ -120,6 +120,6 @@ def command_for(component: str, release: Release, config: KubeConfig, home: Path
     if program.workers and release.minor >= program.workers_since:
         flags.append(f"--concurrent-{program.workers}-syncs=1")
     for flag, value in config.flags.items():
-        if flag not in (FULL_STATUS, BUDGET_CONDITIONS):
+        if flag not in MODEL_FLAGS:
             flags.append(f"--{flag}={value}{'s' * flag.endswith('period')}")
     return [str(release.controller_manager), *flags]

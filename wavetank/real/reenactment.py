@@ -27,6 +27,7 @@ from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Model
@@ -119,6 +120,13 @@ def process_of(action: Action) -> ProcessName | None:
     return process_and_stream(informer)[0] if informer else getattr(action, "process", None)
 
 
+def _as_node_lifecycle(action: Any) -> Any:
+    """Give a step of the cordon taint controller to the real controller that does its work."""
+    field = "informer" if hasattr(action, "informer") else "process"
+    name = getattr(action, field).replace(CORDON_TAINT.name, NODE_LIFECYCLE)
+    return evolve(action, **{field: name})
+
+
 def is_work(model: Model[Any], action: Action) -> bool:
     """Return whether the fair schedule takes such steps by itself."""
     is_built_in = type(action).__module__.startswith("wavetank.model.cluster.")
@@ -204,7 +212,10 @@ class Reenactment:
             run.attempt(PassTime(min(tick, seconds - passed)))
 
     def _take(self, step: ReplayStep) -> None:
-        run, action, name = self._run, self._renamed(step.action), process_of(step.action)
+        run, action = self._run, self._renamed(step.action)
+        if NODE_LIFECYCLE in run.components and process_of(action) == CORDON_TAINT.name:
+            action = _as_node_lifecycle(action)
+        name = process_of(action)
         is_real = name in run.components
         if isinstance(action, IssueRequest | FailByItself):  # what another program did
             action = Reconcile(action.process)

@@ -18,7 +18,11 @@ from wavetank.invariants.kube.oracle.node_taints import (
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.invariants.step_diff import depends_on
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.node import Node
+from wavetank.model.apiserver.requests import Get, Update
+from wavetank.model.client.flags import NO_TAINT_RETRY
+from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -76,20 +80,34 @@ def node_controllers_change_only_own_taints(
             yield f"{event.sentence()}: this changes the node's labels or spec.unschedulable"
 
 
+@trigger("kube", sees=(Answered,), by=(CORDON_TAINT_CONTROLLER,))
+def taint_update_was_dropped(before: ControlPlane, seen: Answered, after: ControlPlane) -> Fired:
+    """A request for a node fails, other than by a conflict, and a flag has turned retries off."""
+    request, response = seen.request, seen.response
+    if NO_TAINT_RETRY not in before.config.flags or response.ok or response.code == 409:
+        return False
+    if isinstance(request, Update):
+        return (request.obj.metadata.name,)
+    return isinstance(request, Get) and (request.key,)
+
+
 @eventually(
     "kube",
     source="Kubernetes documentation: Taints and Tolerations, Taint Nodes by Condition",
     within=rounds_to_converge,
     needs=_taints_cordoned_nodes,
+    anomaly="H20",
+    unless=taint_update_was_dropped,
 )
 def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
     """Eventually a node has the unschedulable taint exactly if it is cordoned."""
     for node in plane.objects(Node.kind):
         is_tainted = any(each.key == UNSCHEDULABLE_TAINT for each in node.spec.taints)
         if is_tainted != node.spec.unschedulable:
-            yield (
+            yield about(
+                node.metadata.name,
                 f"node {node.metadata.name} has unschedulable={node.spec.unschedulable}, but "
-                f"{'has' if is_tainted else 'lacks'} the taint {UNSCHEDULABLE_TAINT}"
+                f"{'has' if is_tainted else 'lacks'} the taint {UNSCHEDULABLE_TAINT}",
             )
 
 

@@ -18,6 +18,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.lifecycle.node_taints import taint_update_was_dropped
 from wavetank.invariants.kube.oracle.endpoints import backend_pods
 from wavetank.invariants.kube.oracle.jobs import terminal_condition
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -383,6 +384,7 @@ def controller_enqueues_event_that_needs_reconcile(
     source="Kubernetes community: Writing Controllers; client-go workqueue: AddAfter",
     when=attrgetter("clock"),
     ghosts=(keys_with_unhandled_events, missed_wakeups, deferred_keys),
+    unless=taint_update_was_dropped,
 )
 def controller_requeues_time_based_work(
     before: ControlPlane,

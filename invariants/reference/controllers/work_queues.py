@@ -12,6 +12,7 @@ from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.lifecycle.node_taints import taint_update_was_dropped
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import SERVER_ERROR
@@ -92,6 +93,7 @@ NO_ERRORS = SyncErrors()
     start=FrozenMap(),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=CHECKED_CONTROLLERS,
+    unless=taint_update_was_dropped,
 )
 def controller_requeues_on_error_not_on_success(
     syncs: FrozenMap[ProcessName, SyncErrors], seen: ReconcileBegan | Answered | ReconcileRan

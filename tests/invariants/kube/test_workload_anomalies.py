@@ -24,10 +24,12 @@ ADOPT = "delete_matching; at *:Delete:*; {}patch_object ownerReferences; settle"
 REUSE = "{}hold */ReplicaSet; patch_object; settle; apply b #2; settle; release"
 LATE = "hold */Pod; at *:Create:Pod; lose_answer; send; {}settle; release; settle"
 SURGE = "hold become_ready; roll_out; settle; become_ready; wait {}; release; settle"
+UNCORDON = "hold node-*; cordon; settle; uncordon; at cordon*:Update:Node; {}; settle"
 SCRIPTS = {
     "D20": SURGE.format(2),
     "F20": "patch_object; settle",
     "F21": "apply all; settle; delete_pod @1; settle",
+    "H20": UNCORDON.format("refuse_write"),
     "I20": ADOPT.format("patch_object edited; send; at *:Delete:*; "),
     "I21": REUSE.format("break_watch ReplicaSet; "),
     "J20": "patch_object; settle",
@@ -42,6 +44,7 @@ CONTROLS = {
     "D20": SURGE.format(10),
     "F20": "settle",
     "F21": "delete_pod; settle; apply all; settle",
+    "H20": UNCORDON.format("send"),
     "I20": ADOPT.format(""),
     "I21": REUSE.format(""),
     "J20": "settle",
@@ -73,6 +76,12 @@ def test_anomaly_needs_its_cause_and_is_excused_in_other_hunts(anomaly):
     assert finding.invariant.name in defect_named(anomaly).breaks
     assert not played(anomaly, SCRIPTS[anomaly], "", rare_user_operations=True).findings
     assert not played(anomaly, CONTROLS[anomaly], anomaly).findings
+
+
+@pytest.mark.parametrize("anomaly", ["H20"])
+def test_optional_anomaly_needs_its_flag(anomaly):
+    (name,) = defect_named(anomaly).breaks
+    assert not played(anomaly, SCRIPTS[anomaly], anomaly, name, flags={}).findings
 
 
 SIMILAR_FAULTS = {

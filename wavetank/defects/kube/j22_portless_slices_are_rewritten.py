@@ -18,7 +18,7 @@ _SLICING = "wavetank.model.controllers.slicing"
 
 DEFECT = Defect(
     id="J22",
-    name="endpointslice-portless-churn",
+    name="endpointslice-churn-without-ports",
     title="The EndpointSlices of a Service without ports are rewritten in every sync, so "
     "endpoints move between them and are briefly duplicated.",
     source="kubernetes/kubernetes issue 133474, fixed in 1.36 by 136502",
