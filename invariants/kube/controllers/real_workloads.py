@@ -102,7 +102,27 @@ def daemonset_does_not_accumulate_failed_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A DaemonSet does not go on creating pods while its failed ones pile up on a node."""
-    for seen in observed if DAEMON_SET_CONTROLLER in after.config.real_components else ():
+    if DAEMON_SET_CONTROLLER in after.config.real_components:
+        yield from _find_accumulated(after, observed)
+
+
+@transition(
+    "kube",
+    source="kubernetes/kubernetes issue 124388",
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(verbs=("created",), writers=(DAEMON_SET_CONTROLLER,)),
+    anomaly="D21",
+)
+def daemonset_backs_off_creating_rejected_pods(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """Failed pods do not pile up on a node, whether the DaemonSet controller is real or not."""
+    yield from _find_accumulated(after, observed)
+
+
+def _find_accumulated(after: ControlPlane, observed: tuple[ApiEvent, ...]) -> Iterator[str]:
+    for seen in observed:
         own = (e for e in after.objects(Pod.kind) if controller_of(e) == controller_of(seen.obj))
         failed = Counter(e.spec.node_name for e in own if is_terminal(e) and not is_deleting(e))
         for node in (node for node, count in failed.items() if count > _MAX_FAILED_PODS):

@@ -19,6 +19,9 @@ from wavetank.traces.trace_file import read_trace
 
 TRACES = Path(__file__).parents[3] / "traces"
 
+OWN_HUNT_ONLY = ["B17", "D21"]
+"""B17 needs a clock with milliseconds. Elsewhere, only real controllers are checked for D21."""
+
 
 def start(anomaly, config, hunt):
     (name,) = defect_named(anomaly).breaks
@@ -123,8 +126,7 @@ def test_a_fault_without_the_trigger_is_reported(anomaly):
 @pytest.mark.parametrize("layer", [KUBE, NETWORK])
 def test_every_anomaly_has_a_trigger(layer):
     declared = invariants_for(layer, None)
-    # B17 needs a clock with milliseconds, so it is checked only in its own hunt.
-    assert [each.anomaly for each in declared if each.anomaly and each.unless is None] == ["B17"]
+    assert sorted(e.anomaly for e in declared if e.anomaly and e.unless is None) == OWN_HUNT_ONLY
 
 
 def anomaly_traces():
@@ -142,9 +144,9 @@ def anomaly_traces():
 def test_an_anomaly_is_reported_only_in_its_own_hunt(path):
     model, anomaly, name, _ = path.name.split("-")
     layer, trace = {"kube": KUBE, "network": NETWORK}[model], read_trace(path)
-    if anomaly == "B17":
+    if anomaly in OWN_HUNT_ONLY:
         assert name not in [each.name for each in invariants_for(layer, "")]
-    for hunt in (anomaly,) if anomaly == "B17" else (anomaly, ""):
+    for hunt in (anomaly,) if anomaly in OWN_HUNT_ONLY else (anomaly, ""):
         run = Run(layer, trace.config, Checker.of(layer, [invariant_named(layer, name, hunt)]))
         run.follow(trace.actions)
         if not run.findings:

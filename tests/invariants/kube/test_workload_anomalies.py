@@ -84,6 +84,17 @@ def test_optional_anomaly_needs_its_flag(anomaly):
     assert not played(anomaly, SCRIPTS[anomaly], anomaly, name, flags={}).findings
 
 
+REJECT = "apply" + "; catch_up daemonset-controller; catch_up kubelet-n1" * 9
+
+
+@pytest.mark.slow
+def test_rejected_daemon_pods_pile_up_only_with_surge():
+    (name,), without_surge = defect_named("D21").breaks, defect_named("D2").config.objects
+    (finding,) = played("D21", REJECT, "D21").findings
+    assert finding.invariant.name == name
+    assert not played("D21", REJECT, "D21", name, edits=without_surge).findings
+
+
 SIMILAR_FAULTS = {
     "D20": ("daemon_set.controller", "_with_timers", "since <= started + 1", "False"),
     "F21": ("disruption", "_keys", "if keys else", "if keys and not is_deleting(obj) else"),
