@@ -143,7 +143,7 @@ def as_struct(data: Any, name: str, unfit: str, path: str = "") -> tuple[Any, tu
 
 
 _METADATA = "meta/v1/ObjectMeta"
-_FOR_NULL = {"string": "", "quantity": "0"}
+_FOR_NULL = {"string": "", "byte": "", "quantity": "0"}
 """The value that null decodes to in a list or map, by element type."""
 
 Fields = Callable[[dict[str, Any], str], Iterator[tuple[str, Any]]]

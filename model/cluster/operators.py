@@ -95,7 +95,7 @@ class MockStateRecorded(Observation):
 
 @frozen
 class MockAssertionFailed(Observation):
-    """A ``call`` of the operator has failed an assertion in a mock."""
+    """A ``call`` of the operator has failed an assertion in a mock. ``failure`` locates it."""
 
     call: str
     failure: str

@@ -64,3 +64,14 @@ def test_a_manifest_needs_a_node_port_that_can_be_allocated():
     service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": spec}
     with pytest.raises(BadInput, match="nodePort: expected 1 to 65535"):
         read_manifests_text([("web.json", json.dumps(service))])
+
+
+@pytest.mark.parametrize(("kind", "field"), [("Secret", "data"), ("ConfigMap", "binaryData")])
+def test_null_bytes_are_empty(kind, field):
+    """As kube-apiserver 1.34.3 stores them."""
+
+    def read(value):
+        obj = {"apiVersion": "v1", "kind": kind, "metadata": {"name": "a"}, field: {"key": value}}
+        return read_manifests_text([("a.json", json.dumps(obj))]).objects
+
+    assert read(None) == read("")

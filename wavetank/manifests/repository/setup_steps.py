@@ -27,7 +27,7 @@ def created_objects(text: str, own_charts: Collection[str]) -> Iterator[tuple[st
     """Yield the kind and name of each. An install of one of ``own_charts`` adds nothing unknown."""
     for kind, name in _TERRAFORM.findall(text):
         yield _KINDS[kind.replace("_", "")], name
-    if not (commands := _COMMAND.findall(re.sub(r"\\\r?\n", " ", text))):
+    if not (commands := _COMMAND.findall("\n".join(text.splitlines()).replace("\\\n", " "))):
         return
     values = dict(re.findall(r"""\b(\w+)=["']?([a-z0-9.-]+)""", text))
     for tool, line in commands:
