@@ -25,12 +25,16 @@ CRON_JOB_LOOKUP = "cronjob-finds-existing-job"
 NO_TAINT_RETRY = "cordon-taint-skips-retry"
 """A flag of the model only. With 1, a failed update of the cordon taint is dropped (H20)."""
 
+COUNTED_DELETIONS = "daemonset-counts-deletions"
+"""A flag of the model only. With 1, any terminating pod meets a DaemonSet's expectation (D22)."""
+
 FLAGS: FrozenMap[str, int] = FrozenMap(
     {
         BUDGET_CONDITIONS: 0,
         CRON_JOB_LOOKUP: 0,
         FULL_STATUS: 0,
         NO_TAINT_RETRY: 0,
+        COUNTED_DELETIONS: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,
         "node-monitor-grace-period": 50,

@@ -59,6 +59,22 @@ class Expectations:
         return evolve(self, deletions=tuple(each for each in self.deletions if each != uid))
 
 
+@frozen
+class CountedExpectations(Expectations):
+    """Expectations that any pod's deletion lowers, as a real DaemonSet's (anomaly D22).
+
+    ``forgotten``: the UID of the last pod for whose deletion another pod's was counted.
+    """
+
+    forgotten: str = ""
+
+    def without(self, uid: str) -> Expectations:
+        """Return a copy that expects one deletion less."""
+        if uid in self.deletions or not self.deletions:
+            return Expectations.without(self, uid)
+        return evolve(self, deletions=self.deletions[1:], forgotten=self.deletions[0])
+
+
 Memory = FrozenMap[str, Expectations]
 """Expectations by owner UID."""
 
@@ -162,6 +178,8 @@ def observe(memory: Memory, event: WatchEvent) -> Memory:
         memory = _lowered(memory, owner_uid(obj), 1)
     if gone:
         memory = _lowered(memory, owner_uid(gone), deleted=gone)
+    if gone is obj:
+        return memory
     return _lowered(memory, owner_uid(obj), deleted=obj) if is_deleting(obj) else memory
 
 

@@ -27,12 +27,14 @@ from wavetank.model.client.asks import (
     again_after,
 )
 from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
+from wavetank.model.client.flags import COUNTED_DELETIONS
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan, orphans_of
 from wavetank.model.controllers.daemon_set.nodes import new_pod, node_for, should_run
 from wavetank.model.controllers.daemon_set.placing import ByNode, Plan, by_node, to_place, to_update
 from wavetank.model.controllers.daemon_set.status import status_of
 from wavetank.model.controllers.expectations import (
+    CountedExpectations,
     Expectations,
     create_pods,
     delete_pods,
@@ -81,6 +83,8 @@ def reconcile(view: View, key: str) -> Reconciling:
         return again_after(versions)
     hashed = versions.wanted.metadata.labels[HASH]
     expected: Expectations | None = (yield Recall()).get(owner.metadata.uid)
+    if expected is None and view.flag(COUNTED_DELETIONS):
+        yield Remember((yield Recall()).set(owner.metadata.uid, CountedExpectations()))
     claimed = yield from claim(view, owner, owner.spec.selector, Pod)
     if isinstance(claimed, Response):
         return again_after(claimed)
@@ -97,6 +101,10 @@ def reconcile(view: View, key: str) -> Reconciling:
         if failed is None and rolls and (yield from _may_sync(owner, view.now)):
             placed = plan.nodes  # ``pods`` lacks their new pods; the real controller lists again
             plan = to_update(owner, nodes, pods, hashed, view.now)
+            if isinstance(expected, CountedExpectations):
+                # Upstream visits the nodes in random order. This is the worst one.
+                last = [node_for(e) for e in claimed if e.metadata.uid == expected.forgotten]
+                plan = to_update(owner, nodes, pods, hashed, view.now, last)
             plan = evolve(plan, nodes=tuple(node for node in plan.nodes if node not in placed))
             failed = yield from _carry_out(owner, plan, hashed, view.now)
     in_use = {pod.metadata.labels.get(HASH) for pod in claimed}

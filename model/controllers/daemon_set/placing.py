@@ -112,14 +112,22 @@ def _bounds(owner: DaemonSet) -> NodeByNode:
     return owner.spec.update_strategy.rolling_update or NodeByNode()
 
 
-def to_update(owner: DaemonSet, nodes: Sequence[Node], pods: ByNode, hashed: str, now: int) -> Plan:
-    """Plan the next step of a rolling update."""
+def to_update(
+    owner: DaemonSet,
+    nodes: Sequence[Node],
+    pods: ByNode,
+    hashed: str,
+    now: int,
+    last: Sequence[str] = (),
+) -> Plan:
+    """Plan the next step of a rolling update. Nodes go by name, with those of ``last`` last."""
     wanted = [str(node.metadata.name) for node in nodes if should_run(owner, node)[0]]
     max_surge = surge(owner, len(wanted))
     max_unavailable = resolve_int_or_percent(
         _bounds(owner).max_unavailable, len(wanted), round_up=True
     )
-    new_and_old = {name: split(pods.get(name, ()), hashed) for name in sorted({*pods, *wanted})}
+    names = sorted({*pods, *wanted}, key=lambda name: (name in last, name))
+    new_and_old = {name: split(pods.get(name, ()), hashed) for name in names}
     seconds = owner.spec.min_ready_seconds
 
     def is_up(pod: Pod) -> bool:

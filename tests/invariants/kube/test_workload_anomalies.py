@@ -95,6 +95,18 @@ def test_rejected_daemon_pods_pile_up_only_with_surge():
     assert not played("D21", REJECT, "D21", name, edits=without_surge).findings
 
 
+SURPLUS = "hold kubelet-n1; apply surplus; settle; release; hold daemonset-controller/Pod; settle"
+STALE_ROLLOUT = "roll_out; settle; receive daemonset-controller/Pod; settle"
+
+
+@pytest.mark.slow
+def test_daemonset_exceeds_max_unavailable_only_with_the_flag_and_a_surplus_pod():
+    (name,), script = defect_named("D22").breaks, f"{SURPLUS}; {STALE_ROLLOUT}"
+    assert name in [each.invariant.name for each in played("D22", script, "D22").findings]
+    assert not played("D22", script, "D22", name, flags={}).findings
+    assert not played("D22", script.replace("apply surplus; ", ""), "D22").findings
+
+
 SIMILAR_FAULTS = {
     "D20": ("daemon_set.controller", "_with_timers", "since <= started + 1", "False"),
     "F21": ("disruption", "_keys", "if keys else", "if keys and not is_deleting(obj) else"),
