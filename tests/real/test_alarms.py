@@ -13,6 +13,11 @@ from wavetank.real.releases import find_release
 from wavetank.real.trials import Trial, play, trial_of
 
 CORRECT = {
+    "a CronJob starts no Job in a terminating namespace": (
+        {"subject": "cron_job_history", "rival": "namesake"},
+        "settle; delete_object Namespace other; settle; jump 180; settle",
+        ("cronjob-controller",),
+    ),
     "a dependent that is created during a foreground deletion waits for the others": (
         {"subject": "owner_graph", "b.finalizer": "example.com/hold", "c.owners": "A"},
         "settle; delete_matching 1 default/a; settle; apply ConfigMap default/c",

@@ -48,6 +48,12 @@ def history_limit_of(cron: CronJob, type: str) -> int:
     return spec.successful_jobs_history_limit if is_success else spec.failed_jobs_history_limit
 
 
+def _may_refuse_jobs(plane: ControlPlane, namespace: str) -> bool:
+    """Return whether the namespace is terminating, or has a quota on Jobs."""
+    terminating = (each.metadata.name for each in plane.objects("Namespace") if is_deleting(each))
+    return namespace in terminating or has_quota_on(plane, namespace, "count/jobs.batch")
+
+
 @eventually(
     "kube",
     source=f"{DOCS}; kubernetes/kubernetes issue 42649",
@@ -65,7 +71,7 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
     for cron in plane.objects(CronJob.kind):
         spec, interval = cron.spec, fixed_interval(cron.spec.schedule)
         is_blocked = spec.concurrency_policy == "Forbid" and cron.status.active
-        is_blocked = is_blocked or has_quota_on(plane, cron.metadata.namespace, "count/jobs.batch")
+        is_blocked = is_blocked or _may_refuse_jobs(plane, cron.metadata.namespace)
         if interval is None or spec.suspend or is_blocked or is_deleting(cron):
             continue
         deadline = spec.starting_deadline_seconds
@@ -118,7 +124,7 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
                     f"limit of {history_limit_of(cron, type)}"
                 )
         is_blocked = spec.concurrency_policy == "Forbid" and status.active
-        is_blocked = is_blocked or has_quota_on(plane, cron.metadata.namespace, "count/jobs.batch")
+        is_blocked = is_blocked or _may_refuse_jobs(plane, cron.metadata.namespace)
         deadline = spec.starting_deadline_seconds
         if spec.suspend or is_blocked or (deadline is not None and deadline < MAX_START_DELAY):
             continue
