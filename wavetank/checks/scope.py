@@ -14,7 +14,8 @@ from wavetank.manifests.unread import Obstacle, Unread
 
 def count_unread(unread: Iterable[Unread]) -> str:
     """Return numbers such as ``2 releases and 1 file``, or ""."""
-    nouns = Counter(noun for noun, _ in dict.fromkeys((each.noun, each.title) for each in unread))
+    distinct = {(each.title, each.is_invalid and each.place.file): each for each in unread}
+    nouns = Counter(each.noun for each in distinct.values())
     return " and ".join(format_count(number, noun) for noun, number in nouns.most_common())
 
 

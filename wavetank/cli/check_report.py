@@ -187,7 +187,8 @@ def _format_unread(checked: CheckResult) -> Iterator[str]:
         groups[None] = excluded
     for fix, group in groups.items():
         yield f"{'left out' if fix is None else 'skipped'} {count_unread(group)}:"
-        lines = list({(each.title, each.reason): each.describe() for each in group}.values())
+        distinct = {(e.title, e.reason, e.is_invalid and e.place.file): e for e in group}
+        lines = [each.describe() for each in distinct.values()]
         limit = len(lines) if is_verbose() else MAX_PRINTED_UNREAD
         yield from (f"  {line}" for line in lines[:limit])
         if lines[limit:]:

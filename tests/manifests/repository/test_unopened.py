@@ -1,8 +1,9 @@
-"""Packaged charts and submodules that are not checked out are skipped input."""
+"""Skipped input is counted: packaged charts, empty submodules and objects of one name."""
 
 import tarfile
 from pathlib import Path
 
+from wavetank.cli import main
 from wavetank.manifests.repository import ReadOptions, Renderer, read_repository
 from wavetank.manifests.unread import Obstacle
 
@@ -28,3 +29,13 @@ def test_a_packaged_chart_is_skipped_and_other_archives_are_not():
     Path("damaged.tgz").write_bytes(b"\x1f\x8b\x08" + b"\0" * 7 + b"\xff" * 20)
     Path("truncated.tgz").write_bytes(b"\x1f\x8b\x08")
     assert skipped() == ["chart web-1.0.tgz"]
+
+
+def test_skipped_objects_of_one_name_are_each_reported(capsys):
+    Path("examples").mkdir()
+    for name in "ab":
+        old = "apiVersion: extensions/v1beta1\nkind: Deployment\nmetadata: {name: web}\n"
+        Path(f"examples/{name}.yaml").write_text(f"{old}spec: {{{name}: 1}}")
+    assert main(["check", ".", "--no-save"]) == 3
+    out = capsys.readouterr().out
+    assert "skipped 2 objects" in out and "a.yaml:1" in out and "b.yaml:1" in out
