@@ -230,6 +230,7 @@ if TYPE_CHECKING:
     from wavetank.model.client.observed import OfElection as OfElection
     from wavetank.model.cluster.clients import Responded as Responded
     from wavetank.model.cluster.operators import LeftAlone as LeftAlone
+    from wavetank.model.cluster.operators import MockAssertionFailed as MockAssertionFailed
     from wavetank.model.cluster.operators import MockStateRecorded as MockStateRecorded
     from wavetank.model.machines.observed import PodStarted as PodStarted
     from wavetank.model.machines.observed import PodStopped as PodStopped
