@@ -1,4 +1,4 @@
-"""Tells the findings that a change introduces from those of its base, and grades them."""
+"""Separates the findings that a change introduces from those of its base, and grades them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,12 @@ from wavetank.checks.locations import WORKLOAD_FIELDS, object_index
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
 from wavetank.checks.runner import CheckResult
 from wavetank.inventory.generated_secrets import generated_secrets, is_unmounted
-from wavetank.inventory.suppliers import THE_CLUSTER, declared_names, find_supplier
+from wavetank.inventory.suppliers import (
+    MIN_OUTSIDE_SECRETS,
+    THE_CLUSTER,
+    declared_names,
+    find_supplier,
+)
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.repository.setup_steps import SETUP_FILE
@@ -22,9 +27,6 @@ REGRESSIONS = (
     *("emptydir-exceeds-storage-limit", "heap-exceeds-memory-limit"),
 )
 """These stop pods or traffic at times: a choice in a new workload, an error in a running one."""
-
-MIN_OUTSIDE_SECRETS = 3
-"""A base that lacks this many Secrets evidently creates its Secrets outside the repository."""
 
 _UNSTABLE = re.compile(r"-[24-9bcdfghkmt]{10}\b|\[\d+]")
 """kustomize's hash suffixes, and positions in lists."""
