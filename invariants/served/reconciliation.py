@@ -60,7 +60,7 @@ def _is_first_deletion(seen: ApiEvent) -> bool:
 def operator_requests_eventually_succeed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
 ) -> Iterator[str]:
-    """The API server does not reject a request of the operator for ever."""
+    """The API server does not reject a request of the operator forever."""
     for seen in observed:
         yield from seen.rejected
 

@@ -62,7 +62,7 @@ def sliced(
 
 
 def is_placeholder(slices: Sequence[EndpointSlice], empty: EndpointSlice) -> bool:
-    """Return whether the slices are one like ``empty``, whoever owns it (anomaly J21)."""
+    """Return whether the slices are one like ``empty``, with any owner (anomaly J21)."""
     found = [(each.endpoints, each.ports, each.metadata.labels) for each in slices]
     return found == [((), (), empty.metadata.labels)]
 

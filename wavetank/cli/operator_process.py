@@ -58,7 +58,7 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
         type=seconds,
         metavar="TIME",
         help="If the operator runs on real time, judge a wrong final state after it has been idle "
-        "for this long. Below 2m, one that a later retry could mend is undecided (default: 10s)",
+        "for this long. Below 2m, one that a later retry could fix is undecided (default: 10s)",
     )
     parser.add_argument(
         "--from",
@@ -234,7 +234,7 @@ def _print_clock(hunt: ProcessHunt) -> None:
         f"{hunt.why_real_time}"
     )
     for each in hunt.premature.values():
-        print_line(f"undecided, since a later retry could mend it (--patience 2m decides): {each}")
+        print_line(f"undecided, since a later retry could fix it (--patience 2m decides): {each}")
 
 
 def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:

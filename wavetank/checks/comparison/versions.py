@@ -41,7 +41,7 @@ def _may_deploy_local_files(template: bytes) -> bool:
 class _LazyRenderer(Renderer):
     """Skips the charts that ``is_wanted`` rejects, by the digest of their input.
 
-    Such a release is unread, and its ``fix`` is that digest. Those in ``again`` are rendered anew.
+    Such a release is unread, and its ``fix`` is that digest. Those in ``again`` are re-rendered.
     """
 
     def __init__(self, options: ReadOptions, on_progress: Callable[[str], None]) -> None:
