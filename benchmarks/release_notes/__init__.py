@@ -1,0 +1,1 @@
+"""A detection benchmark of bugs sampled from the Kubernetes release notes."""
