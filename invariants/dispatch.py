@@ -19,7 +19,8 @@ from wavetank.invariants.step_diff import (
     Projection,
     StepDiff,
     canonical_view,
-    depending_on_all,
+    depends_on,
+    fields_read,
 )
 from wavetank.invariants.topics import Filtered, passes_filters, predicates_for, topic_getter
 from wavetank.model.values import frozen
@@ -122,13 +123,13 @@ def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
     return tuple(found.values())
 
 
-def _unmet_mask(bits: Mapping[_Predicate, int]) -> Projection:
+def _unmet_mask(bits: Mapping[_Predicate, int], fields: Iterable[str]) -> Projection:
     """Return a view that gives the bits of the predicates that are false of a component."""
 
     def unmet(part: Any) -> int:
         return sum([bit for needs, bit in bits.items() if not needs(part)])
 
-    return depending_on_all(unmet, bits)
+    return depends_on(*fields)(unmet)
 
 
 class Dispatcher:
@@ -201,15 +202,19 @@ class Dispatcher:
     def _number_gates(
         self, readers: Iterable[Invariant | Ghost[Any]]
     ) -> list[tuple[str, Projection]]:
-        """Give each ``needs`` predicate a bit, and return each component's view of those bits."""
-        gates: dict[str, dict[_Predicate, int]] = {}
+        """Give each ``needs`` predicate a bit, and return the components' views of those bits.
+
+        Predicates share a view if they read the same fields, so none makes the others run again.
+        """
+        gates: dict[tuple[str, frozenset[str]], dict[_Predicate, int]] = {}
         for reader in readers:
             is_stepwise = isinstance(reader, Ghost) or reader.kind not in _CHECK_THEIR_NEEDS
             if reader.needs is not None and is_stepwise:
                 bit = 1 << sum(map(len, gates.values()))
-                bits = gates.setdefault(reader.component, {})
+                fields = frozenset(fields_read(reader.needs))
+                bits = gates.setdefault((reader.component, fields), {})
                 self._gates[reader] = bits.setdefault(reader.needs, bit)
-        return [(component, _unmet_mask(bits)) for component, bits in gates.items()]
+        return [(part, _unmet_mask(bits, fields)) for (part, fields), bits in gates.items()]
 
     def unmet(self, views: list[Any]) -> int:
         """Return the mask of the ``needs`` predicates that are false in a state."""

@@ -7,7 +7,7 @@ a value that a step does not change remains the same object.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from functools import cache
 from keyword import iskeyword
 from operator import attrgetter, is_
@@ -36,7 +36,7 @@ def depends_on(*fields: str) -> Callable[[P], P]:
     return declare
 
 
-def _fields_read(view: Projection) -> set[str]:
+def fields_read(view: Projection) -> set[str]:
     """Return the component's fields that a view is known to read, or none if they are unknown."""
     is_getter = type(view) is attrgetter
     paths: Any = view.__reduce__()[1] if is_getter else getattr(view, "fields_read", ())
@@ -51,12 +51,6 @@ def canonical_view(view: Projection | None) -> Projection | None:
 @cache
 def _getter_of(paths: tuple[str, ...]) -> Projection:
     return attrgetter(*paths)
-
-
-def depending_on_all(view: P, parts: Iterable[Projection]) -> P:
-    """Declare that a view reads only what ``parts`` read, provided that all of that is known."""
-    read = [_fields_read(each) for each in parts]
-    return depends_on(*set().union(*read))(view) if all(read) else view
 
 
 def _selects_whole_fields(view: Projection) -> bool:
@@ -94,7 +88,7 @@ class ComponentViews:
     ) -> None:
         self._unread = unread
         self.of, self.place, self.views = of, place, views
-        names = self._names = tuple(sorted({n for _, view in views for n in _fields_read(view)}))
+        names = self._names = tuple(sorted({n for _, view in views for n in fields_read(view)}))
         are_names = all(name.isidentifier() and not iskeyword(name) for name in names)
         self.compare = _field_comparison(names) if len(names) > 2 and are_names else None
         self.affected: dict[int, tuple[int, _Views]] = {}
@@ -107,7 +101,7 @@ class ComponentViews:
         differing = {name for at, name in enumerate(self._names) if fields >> at & 1}
         mask, views = 0, []
         for place, view in self.views:
-            names = _fields_read(view)
+            names = fields_read(view)
             if names and names.isdisjoint(differing):
                 continue
             if place in self._unread and _selects_whole_fields(view):

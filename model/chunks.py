@@ -14,11 +14,17 @@ from typing import Any, Generic, TypeVar
 K = TypeVar("K")
 V = TypeVar("V")
 
-SMALL = 128
-"""Maximum number of entries in a map stored as a single dict, and in one chunk."""
+SMALL = 256
+"""Maximum number of entries in a map stored as a single dict.
+
+The built-in ghost variables must fit, because the checker reads dozens of them in every step.
+"""
 
 FULL = 64
-"""Number of entries in a new chunk. Adjacent chunks with at most this many in total are merged."""
+"""Number of entries in a new chunk, which is split once it has more than twice as many.
+
+Adjacent chunks with at most this many in total are merged.
+"""
 
 
 def with_new(entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
@@ -97,7 +103,7 @@ class Chunks(Mapping[K, V], Generic[K, V]):
             return Chunks(self.firsts, tuple(chunks), self._size)
         grown = with_new(entries, key, value)
         fresh = [grown]
-        if len(grown) > SMALL:
+        if len(grown) > 2 * FULL:
             pairs = iter(grown.items())
             fresh = [dict(islice(pairs, len(grown) // 2)), dict(pairs)]
         return self._with(place, place + 1, fresh, self._size + 1)

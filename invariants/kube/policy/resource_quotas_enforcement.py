@@ -12,6 +12,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.public_facts import is_in_flight, sent_to_api_servers
 from wavetank.invariants.kube.oracle.quotas import OBJECT_COUNTS, amounts_of, usage_increase
 from wavetank.invariants.kube.oracle.state import ApiEvents
+from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -37,7 +38,9 @@ def _is_known_to_admission(plane: ControlPlane, quota: Any) -> bool:
     sees=(ApiEvent,),
     of=tuple(OBJECT_COUNTS),
     only=Only(verbs=("created", "updated"), where=_changes_spec),
-    needs=lambda plane: plane.etcd is None and QUOTA not in plane.config.disabled_admission_plugins,
+    needs=depends_on("etcd", "config")(
+        lambda plane: plane.etcd is None and QUOTA not in plane.config.disabled_admission_plugins
+    ),
 )
 def quota_rejects_writes_over_its_limit(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
