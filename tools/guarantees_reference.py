@@ -43,6 +43,9 @@ GUARANTEES = {
             "get_without_resource_version_is_fresh list_honours_requested_resource_version"
         ),
         "UID, name, namespace and creationTimestamp are immutable": "object_identity_is_immutable",
+        "Immutable fields keep their values, and monotonic ones never go back": (
+            "immutable_fields_never_change monotonic_status_fields_never_regress"
+        ),
         "The generation counts spec changes": "generation_increments_on_spec_change",
         "Spec and status are written separately": "spec_and_status_updates_are_isolated",
         "A deletion cannot be undone, and waits for finalizers and the grace period": (

@@ -210,6 +210,7 @@ CARRIED = (
             subresources="status" * (cls is devices.ResourceClaim),
             defaults=devices.with_request_defaults,
             validate=validate,
+            validate_change=stored_kinds.stored_object_change,
             immutable="spec" * (cls.kind in devices.CLAIM_KINDS),
             namespaced=cls.kind in devices.CLAIM_KINDS,
             has_generation=cls.kind not in devices.CLAIM_KINDS,

@@ -9,14 +9,16 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.oracle.field_changes import (
+    NEVER_INCREASES,
+    forbidden_changes,
+)
 from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
     is_terminating_write,
     updated_objects,
-    written_objects,
 )
 from wavetank.invariants.topics import Only
-from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Delete
 from wavetank.model.cluster.cluster import ControlPlane
@@ -34,16 +36,8 @@ def deletion_timestamp_never_cleared_or_postponed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """An object's deletionTimestamp is never cleared or moved later."""
-    for kind in ("Pod", "Deployment", "ReplicaSet", "Service"):
-        for was, now in written_objects(observed, kind):
-            if was is None or now is None or was.metadata.uid != now.metadata.uid:
-                continue
-            old, new = was.metadata.deletion_timestamp, now.metadata.deletion_timestamp
-            if old is not None and (new is None or new > old):
-                yield (
-                    f"deletionTimestamp of {kind} {key_of(now)} changed from {old} to {new}; it "
-                    "must not be cleared or postponed"
-                )
+    for event, _, _ in updated_objects(observed):
+        yield from forbidden_changes(event, {"metadata": {"deletionTimestamp": NEVER_INCREASES}})
 
 
 _PROPAGATION_FINALIZERS = ("orphan", "foregroundDeletion")

@@ -8,8 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects, written_objects
-from wavetank.model.api.meta import key_of
+from wavetank.invariants.kube.oracle.field_changes import (
+    SET_ONCE,
+    forbidden_changes,
+)
+from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -26,14 +29,8 @@ def pod_is_bound_at_most_once(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A pod is bound at most once: its nodeName never changes after it is set."""
-    for was, now in written_objects(observed, "Pod"):
-        if was is None or now is None or was.metadata.uid != now.metadata.uid:
-            continue
-        if was.spec.node_name and was.spec.node_name != now.spec.node_name:
-            yield (
-                f"nodeName of pod {key_of(now)} changed from {was.spec.node_name} to "
-                f"{now.spec.node_name}; a pod may be bound only once"
-            )
+    for event, _, _ in updated_objects(observed):
+        yield from forbidden_changes(event, {"spec": {"nodeName": SET_ONCE}})
 
 
 @transition(

@@ -11,7 +11,10 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
-from wavetank.invariants.kube.oracle.field_names import json_field_name
+from wavetank.invariants.kube.oracle.field_changes import (
+    IMMUTABLE,
+    forbidden_changes,
+)
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.meta import ObjectMeta
@@ -21,22 +24,18 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
 
+_IDENTITY = {
+    "metadata": dict.fromkeys(("uid", "name", "namespace", "creationTimestamp"), IMMUTABLE)
+}
+
 
 @transition("kube", source=f"{CONVENTIONS}: metadata", sees=(ApiEvent,))
 def object_identity_is_immutable(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """An update never changes an object's UID, name, namespace or creationTimestamp."""
-    for event, was, now in updated_objects(observed):
-        if was.metadata is now.metadata:
-            continue
-        for name in ("uid", "name", "namespace", "creation_timestamp"):
-            old, new = getattr(was.metadata, name), getattr(now.metadata, name)
-            if old != new:
-                yield (
-                    f"an update of {event.kind} {event.key} changed the immutable field "
-                    f"metadata.{json_field_name(name)} from {old} to {new}"
-                )
+    for event, _, _ in updated_objects(observed):
+        yield from forbidden_changes(event, _IDENTITY)
 
 
 @transition("kube", source=f"{CONVENTIONS}: generation", sees=(ApiEvent,))

@@ -14,6 +14,7 @@ from wavetank.invariants.invariant import always
 from wavetank.invariants.kube.oracle.names import (
     GARBAGE_COLLECTORS,
     KUBELET_PREFIX,
+    REACTIVE_CONTROLLERS,
 )
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events
@@ -29,32 +30,6 @@ from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-
-REACTIVE_CONTROLLERS = frozenset(
-    {
-        "attachdetach-controller",
-        "cordon-taint-controller",
-        "daemonset-controller",
-        "deployment-controller",
-        "disruption-controller",
-        "endpoint-controller",
-        "endpointslice-controller",
-        "job-controller",
-        "namespace-controller",
-        "node-lifecycle-controller",
-        "persistentvolume-binder",
-        "persistentvolume-binder-controller",
-        "replicaset-controller",
-        "resourceclaim-controller",
-        "resourcequota-controller",
-        "scheduler",
-        "serviceaccount-controller",
-        "statefulset-controller",
-        "ttl-after-finished-controller",
-        *GARBAGE_COLLECTORS,
-    }
-)
-"""The built-in controllers that become idle unless something else writes."""
 
 REPEATS = 3
 """The number of repetitions that counts as a loop."""

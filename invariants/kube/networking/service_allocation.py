@@ -12,7 +12,12 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.oracle.field_changes import (
+    NEVER_REPLACED,
+    forbidden_changes,
+)
 from wavetank.invariants.kube.oracle.public_facts import has_process, requests_in_flight
+from wavetank.invariants.kube.oracle.state import updated_objects
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.service import Service
@@ -121,11 +126,8 @@ def service_cluster_ip_is_immutable(
 
     A Service that becomes an ExternalName loses its address.
     """
-    for seen in observed:
-        if seen.kind == Service.kind and seen.verb == "updated":
-            old, new = seen.before.spec.cluster_ip, seen.obj.spec.cluster_ip
-            if old and new and old != new:
-                yield f"{seen.sentence()}: the immutable clusterIP changed from {old} to {new}"
+    for event, _, _ in updated_objects(observed):
+        yield from forbidden_changes(event, {"spec": {"clusterIP": NEVER_REPLACED}})
 
 
 REPAIR_CONTROLLER = ProcessName("address-repair")

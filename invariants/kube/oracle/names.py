@@ -40,3 +40,59 @@ JOB_TRACKING_FINALIZER = "batch.kubernetes.io/job-tracking"
 TERMINAL_PHASES = ("Succeeded", "Failed")
 SERVER_ERROR = 500
 """The lowest HTTP status code that indicates a server error."""
+
+REACTIVE_CONTROLLERS = frozenset(
+    {
+        "attachdetach-controller",
+        "cordon-taint-controller",
+        "daemonset-controller",
+        "deployment-controller",
+        "disruption-controller",
+        "endpoint-controller",
+        "endpointslice-controller",
+        "job-controller",
+        "namespace-controller",
+        "node-lifecycle-controller",
+        "persistentvolume-binder",
+        "persistentvolume-binder-controller",
+        "replicaset-controller",
+        "resourceclaim-controller",
+        "resourcequota-controller",
+        "scheduler",
+        "serviceaccount-controller",
+        "statefulset-controller",
+        "ttl-after-finished-controller",
+        *GARBAGE_COLLECTORS,
+    }
+)
+"""The built-in controllers that become idle unless something else writes."""
+
+OTHER_CONTROLLERS = frozenset(
+    {
+        "address-repair",
+        "claim-garbage-collector",
+        "clusterrole-aggregation-controller",
+        "cronjob-controller",
+        "csi-attacher",
+        "csi-provisioner",
+        "descheduler",
+        "endpointslice-mirroring-controller",
+        "ephemeral-volume-controller",
+        "horizontal-pod-autoscaler",
+        "persistentvolume-protection-controller",
+        "persistentvolumeclaim-protection-controller",
+        "pod-garbage-collector",
+        "root-ca-certificate-publisher-controller",
+        "scheduler-2",
+        "scheduler-3",
+    }
+)
+"""The other built-in controllers, such as those that schedules, metrics or sweeps drive."""
+
+
+def is_built_in(process: str) -> bool:
+    """Return whether a process is part of Kubernetes, not a user or a user's controller."""
+    name = process.partition("#")[0]
+    return (
+        name in REACTIVE_CONTROLLERS or name in OTHER_CONTROLLERS or name.startswith(KUBELET_PREFIX)
+    )

@@ -18,7 +18,6 @@ from wavetank.invariants.kube.oracle.cron import (
     is_scheduled_at,
     latest_scheduled_time,
 )
-from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.jobs import true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
@@ -163,8 +162,7 @@ def cronjob_status_active_lists_running_jobs(
 ) -> Generator[str, None, None]:
     """A CronJob's status.active keeps its running Jobs and drops finished ones.
 
-    lastScheduleTime and lastSuccessfulTime never decrease, and the latter covers the latest
-    success.
+    lastSuccessfulTime covers the latest success.
     """
     request = seen.request
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, CronJob):
@@ -189,13 +187,6 @@ def cronjob_status_active_lists_running_jobs(
         )
         if not is_over and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
             yield f"{seen.sentence()}: status.active drops Job {each.name}, which is still running"
-    for field in ("last_schedule_time", "last_successful_time"):
-        old, new = getattr(cached.status, field) or 0, getattr(cron.status, field) or 0
-        if new < old:
-            yield (
-                f"{seen.sentence()}: status.{json_field_name(field)} goes backwards "
-                f"from {format_time(old)} to {format_time(new)}"
-            )
     ends = [job.status.completion_time or 0 for job in jobs.values()]
     if max(ends, default=0) > (cron.status.last_successful_time or 0):
         yield (

@@ -1,7 +1,7 @@
-"""Wasted requests of the built-in controllers: duplicate creations and futile retries.
+"""Wasted requests of the built-in controllers: duplicate creations.
 
-Sources: Kubernetes API conventions (idempotency; concurrency control) and Kubernetes community
-documentation (Writing Controllers). Each of these bugs heals by itself or leaves the desired state
+Sources: Kubernetes API conventions (idempotency) and Kubernetes community
+documentation (Writing Controllers). Such a bug heals by itself or leaves the desired state
 intact, so no convergence invariant reports it.
 """
 
@@ -10,36 +10,22 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from typing import Any
 
-from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.batch.cron_jobs import job_was_read_without_namespace
-from wavetank.invariants.kube.controllers.waste import REACTIVE_CONTROLLERS, REPEATS
 from wavetank.invariants.kube.oracle.daemon_sets import target_node
 from wavetank.invariants.kube.oracle.names import (
     COMPLETION_INDEX_ANNOTATION,
-    KUBELET_PREFIX,
+    REACTIVE_CONTROLLERS,
     REVISION_HASH_LABEL,
 )
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.public_facts import has_received_all_events
-from wavetank.invariants.kube.oracle.state import is_not_a_success, was_fault_injected
-from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
-from wavetank.model.apiserver.requests import Create, Delete, Request, Update, UpdateStatus
-from wavetank.model.client.observed import Answered, Asked
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
-from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ProcessName
-from wavetank.model.values import frozen
 from wavetank.model.world import Action
-
-OTHER_CONTROLLERS = frozenset(
-    {"cronjob-controller", "horizontal-pod-autoscaler", "pod-garbage-collector"}
-)
-"""The built-in controllers that schedules, metrics or periodic sweeps drive."""
 
 EXPECTATIONS_TIMEOUT = 300
 """Seconds after which a controller stops waiting to observe the pods that it created."""
@@ -123,99 +109,3 @@ def controller_creates_no_duplicate_dependents(
                 f"{seen.sentence()}, although {owner.kind} {owner.name} already has {other.kind} "
                 f"{key_of(other)} for the same purpose"
             )
-
-
-@frozen
-class Rejections:
-    """A ``request`` that was rejected ``count`` times while the caches were at ``positions``.
-
-    ``positions`` ends with the remaining budgets for crashes: a restarted process knows nothing of
-    its earlier attempts.
-    """
-
-    request: Request
-    positions: tuple[int, ...]
-    count: int
-
-
-RejectionsByProcess = FrozenMap[ProcessName, tuple[Rejections, ...]]
-
-
-def _is_predictable(plane: ControlPlane, seen: Answered) -> bool:
-    """Return whether the sender's own cache shows that the request must be rejected.
-
-    A name that another owner's object holds is not such a case: real controllers keep trying.
-    """
-    request = seen.request
-    if not isinstance(request, Create | Update | UpdateStatus | Delete):
-        return False
-    kind = request.kind if isinstance(request, Delete) else request.obj.kind
-    if not any(
-        stream.partition("@")[0] == kind and seen.process in informers
-        for stream, informers in plane.informers.items()
-    ):
-        return False
-    if not isinstance(request, Create):
-        return True
-    holder, owner = plane.stored_object(kind, key_of(request.obj)), controller_of(request.obj)
-    return holder is not None and owner is not None and controller_of(holder) == owner
-
-
-@ghost(
-    "kube",
-    start=lambda plane: RejectionsByProcess(),
-    sees=(Answered,),
-    only=Only(where=is_not_a_success),
-)
-def predictable_rejections(
-    rejections: RejectionsByProcess, before: ControlPlane, seen: Answered, after: ControlPlane
-) -> RejectionsByProcess:
-    """The 404 and 409 responses that each process has received since its caches last changed."""
-    if seen.response.ok:
-        return rejections
-    name = seen.process
-    component = component_of(name)
-    is_built_in = component in REACTIVE_CONTROLLERS or component in OTHER_CONTROLLERS
-    if not is_built_in and not name.startswith(KUBELET_PREFIX):
-        return rejections
-    if seen.response.code not in (404, 409) or not has_received_all_events(after, name):
-        return rejections.discard(name) if name in rejections else rejections
-    if not _is_predictable(after, seen):
-        return rejections
-    positions = tuple(each[name].position for each in after.informers.values() if name in each)
-    positions += tuple(after.faults.position(each) for each in ("crash process", "crash node"))
-    kept = [each for each in rejections.get(name, ()) if each.positions == positions]
-    count = sum(each.count for each in kept if each.request == seen.request)
-    others = [each for each in kept if each.request != seen.request]
-    return rejections.set(name, (*others, Rejections(seen.request, positions, count + 1)))
-
-
-@transition(
-    "kube",
-    source="API conventions: concurrency control and consistency",
-    sees=(Answered,),
-    ghosts=(predictable_rejections,),
-    unless=job_was_read_without_namespace,
-    only=Only(where=is_not_a_success),
-)
-def controller_does_not_repeat_doomed_request(
-    before: ControlPlane,
-    action: Action,
-    after: ControlPlane,
-    observed: tuple[Answered, ...],
-    rejections: RejectionsByProcess,
-) -> Iterator[str]:
-    """A controller does not keep sending a request that its own up-to-date cache shows must fail.
-
-    Examples are a create for a name that its own dependent holds, an update with an old
-    resourceVersion, and a write to a deleted object. Rejections by admission control are exempt:
-    real controllers retry those with a rate limit. So is the Job of anomaly T22.
-    """
-    for seen in observed if rejections else ():
-        for each in () if seen.response.ok else rejections.get(seen.process, ()):
-            if each.count >= REPEATS and each.request == seen.request:
-                yield about(
-                    each.request.obj.metadata.name if isinstance(each.request, Create) else None,
-                    f"{seen.sentence()}; it has sent this request {each.count} times, although its "
-                    "caches are up to date and have not changed",
-                )

@@ -14,11 +14,14 @@ from tests.invariants.kube.controllers.planted_faults import (
     play,
 )
 from wavetank.defects.source_edit import apply_edits
+from wavetank.invariants.kube.oracle.names import is_built_in
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.users import DeletePod, Scale
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
+from wavetank.model.worlds.kube import ON_REQUEST, STOCK
+from wavetank.model.worlds.served_cluster import ONLY_FOR_CLIENTS
 
 TWICE = "controller_creates_no_duplicate_dependents"
 FUTILE = "controller_does_not_repeat_doomed_request"
@@ -64,6 +67,26 @@ def test_a_create_for_a_name_that_its_own_pod_holds():
 def test_an_update_with_an_old_resource_version():
     edits = [edit("client.view", "View.update_status", "self.resource_version(obj)", "1")]
     assert_detected(FUTILE, cluster(WEB), [ROUND] * 3, edits, "409 Conflict")
+
+
+@pytest.mark.parametrize(
+    ("mistake", "expected"),
+    [
+        (("replica_set", "status_of", "available_replicas=", "available_replicas=9 + "), "422"),
+        (
+            ("kubelet.reporting", "report", "Status(told(new))", "Status(told(new), 1)"),
+            "kubelet-n1",
+        ),
+    ],
+)
+def test_a_write_that_can_never_succeed(mistake, expected):
+    assert_detected(FUTILE, cluster(WEB), [ROUND] * 4, [edit(*mistake)], expected)
+
+
+def test_every_built_in_process_is_checked():
+    controllers = (*STOCK, *ON_REQUEST, *ONLY_FOR_CLIENTS)
+    unchecked = {each.name for each in controllers if not is_built_in(each.name)}
+    assert unchecked == {"reader", "database-operator"}
 
 
 def test_a_name_that_a_foreign_pod_holds_may_be_retried():

@@ -28,6 +28,7 @@ READS_A_FIELD = {
     "json_value",
     "key_of",
     "kind_named",
+    "layout",
     "once",
     "parse_amount",
     "parse_quantity",

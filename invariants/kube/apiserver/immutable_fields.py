@@ -1,0 +1,248 @@
+"""The fields of each kind that are immutable, set once or monotonic.
+
+Sources: the Kubernetes API reference, and the ``Validate...Update`` functions in
+``pkg/apis/*/validation``. Where releases differ, the tables state the most permissive rule. A few
+fields have an invariant of their own: an object's identity and deletionTimestamp, a pod's nodeName,
+phase and restart counts, a Service's clusterIP, and a Job's counts and outcome.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.kubelet.pod_status import pod_terminated_without_its_kubelet
+from wavetank.invariants.kube.oracle.field_changes import (
+    IMMUTABLE,
+    NEVER_CLEARED,
+    NEVER_DECREASES,
+    NEVER_INCREASES,
+    NEVER_REPLACED,
+    SET_ONCE,
+    FieldRule,
+    FieldRules,
+    differ_only_in,
+    field_of,
+    forbidden_changes,
+    immutable_except,
+    only_grows,
+)
+from wavetank.invariants.kube.oracle.jobs import parse_indexes, true_condition
+from wavetank.invariants.kube.oracle.missed_events import pods_restartable_from_stale_status
+from wavetank.invariants.kube.oracle.names import is_built_in
+from wavetank.invariants.kube.oracle.state import ApiEvents, was_fault_injected
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import about
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.world import Action
+
+
+def _immutable(names: str) -> FieldRules:
+    return dict.fromkeys(names.split(), IMMUTABLE)
+
+
+def _same_containers(old: Any, new: Any) -> bool:
+    return len(old) == len(new) and all(
+        differ_only_in(was, now, "image", "resources", "resizePolicy")
+        for was, now in zip(old, new, strict=True)
+    )
+
+
+_CONTAINERS = FieldRule("are immutable except for images and resources", _same_containers)
+_UNLESS_GATED = IMMUTABLE.unless(lambda event: field_of(event.before.spec, "schedulingGates"))
+_UNLESS_MUTABLE = IMMUTABLE.unless(lambda event: not event.before.immutable)
+_PRIMARY = FieldRule(
+    "keeps its first entry", lambda old, new: not (old and new) or old[0] == new[0]
+)
+
+_MUTABLE_IN_POD_SPEC: FieldRules = {
+    "containers": _CONTAINERS,
+    "initContainers": _CONTAINERS,
+    "ephemeralContainers": only_grows("a container", lambda each: (c.get("name") for c in each)),
+    "tolerations": only_grows("an entry", lambda each: ((t.key, t.value, t.effect) for t in each)),
+    "schedulingGates": FieldRule("only shrinks", lambda old, new: {*(new or ())} <= {*(old or ())}),
+    "activeDeadlineSeconds": NEVER_INCREASES,
+    "terminationGracePeriodSeconds": FieldRule("is immutable", lambda old, new: old < 0 < new < 2),
+    "nodeSelector": _UNLESS_GATED,
+    "affinity": {"nodeAffinity": _UNLESS_GATED, **_immutable("podAffinity podAntiAffinity")},
+}
+
+_VALIDATED_METADATA: FieldRules = {"metadata": {"deletionGracePeriodSeconds": NEVER_INCREASES}}
+
+VALIDATED: Mapping[str, FieldRules] = {
+    "Pod": {
+        "spec": {
+            "": immutable_except("nodeName", "resources", *_MUTABLE_IN_POD_SPEC),
+            **_MUTABLE_IN_POD_SPEC,
+        },
+    },
+    **{
+        kind: {"spec": _immutable("selector")} for kind in ("Deployment", "ReplicaSet", "DaemonSet")
+    },
+    "StatefulSet": {
+        "spec": _immutable("selector serviceName podManagementPolicy volumeClaimTemplates")
+    },
+    "ControllerRevision": _immutable("data"),
+    "Job": {
+        "spec": {
+            **_immutable("selector completionMode podFailurePolicy successPolicy"),
+            **_immutable("backoffLimitPerIndex managedBy"),
+            "completions": IMMUTABLE.unless(
+                lambda e: e.obj.spec.is_indexed and e.obj.spec.completions == e.obj.spec.parallelism
+            ),
+            "template": IMMUTABLE.unless(lambda event: event.before.spec.suspend),
+        }
+    },
+    "Node": {"spec": {"podCIDRs": SET_ONCE, "providerID": SET_ONCE}},
+    "Service": {
+        "spec": {
+            "clusterIPs": _PRIMARY,
+            "ipFamilies": _PRIMARY.unless(lambda event: event.obj.spec.cluster_ip == "None"),
+            "healthCheckNodePort": NEVER_REPLACED,
+            "loadBalancerClass": IMMUTABLE.unless(lambda e: e.before.spec.type != e.obj.spec.type),
+        }
+    },
+    "EndpointSlice": _immutable("addressType"),
+    "IngressClass": {"spec": _immutable("controller")},
+    "ConfigMap": dict.fromkeys(("immutable", "data", "binaryData"), _UNLESS_MUTABLE),
+    "Secret": {"type": IMMUTABLE, "immutable": _UNLESS_MUTABLE, "data": _UNLESS_MUTABLE},
+    "PersistentVolume": {"spec": _immutable("volumeMode csi hostPath local nfs")},
+    "PersistentVolumeClaim": {
+        "spec": {
+            **_immutable("accessModes selector volumeMode dataSource dataSourceRef"),
+            "volumeName": SET_ONCE,
+            "storageClassName": SET_ONCE,
+            "resources": IMMUTABLE.unless(lambda event: event.before.status.phase == "Bound"),
+        }
+    },
+    "StorageClass": _immutable("provisioner parameters reclaimPolicy volumeBindingMode"),
+    "VolumeAttachment": _immutable("spec"),
+    "VolumeAttributesClass": _immutable("driverName parameters"),
+    "CSIDriver": {"spec": _immutable("attachRequired volumeLifecycleModes")},
+    "CSIStorageCapacity": _immutable("nodeTopology storageClassName"),
+    "ResourceQuota": {
+        "spec": {
+            "scopes": FieldRule("is immutable", lambda old, new: {*(old or ())} == {*(new or ())})
+        }
+    },
+    "PriorityClass": _immutable("value preemptionPolicy"),
+    "RuntimeClass": _immutable("handler"),
+    "RoleBinding": _immutable("roleRef"),
+    "ClusterRoleBinding": _immutable("roleRef"),
+    "ResourceClaim": _immutable("spec"),
+    "ResourceClaimTemplate": _immutable("spec"),
+    "ResourceSlice": {"spec": {**_immutable("driver nodeName"), "pool": _immutable("name")}},
+    "CustomResourceDefinition": {"spec": {"group": IMMUTABLE, "names": _immutable("plural")}},
+}
+"""By kind, the rules that the API server enforces on every writer."""
+
+
+@transition(
+    "kube",
+    source="Kubernetes API reference; pkg/apis/*/validation",
+    sees=(ApiEvent,),
+    only=Only(verbs=("updated",)),
+)
+def immutable_fields_never_change(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """No update changes a field that the API declares immutable, or reverses a one-way change.
+
+    Examples are a workload's selector, most of a pod's spec, its qosClass and a claim's volumeName.
+    """
+    for event in observed:
+        if event.before.metadata.deletion_timestamp is not None:
+            yield from forbidden_changes(event, _VALIDATED_METADATA)
+        if rules := VALIDATED.get(event.kind):
+            yield from forbidden_changes(event, rules)
+        if event.kind == "Pod" and after.config.release != "1.20":  # which does not guard it
+            yield from forbidden_changes(event, {"status": {"qosClass": SET_ONCE}})
+
+
+def _is_suspended_or_resumed(event: ApiEvent) -> bool:
+    return bool(event.obj.spec.suspend or true_condition(event.before.status, "Suspended"))
+
+
+def _indexes_are_kept(name: str) -> FieldRules:
+    def was_scaled_down(event: ApiEvent) -> bool:
+        old, new = (parse_indexes(field_of(e.status, name)) for e in (event.before, event.obj))
+        return min(old - new) >= (event.obj.spec.completions or 0)
+
+    return {name: only_grows("an index", parse_indexes).unless(was_scaled_down)}
+
+
+def _verdicts(conditions: Any) -> set[str]:
+    return {e.type for e in conditions if e.status == "True"} & {
+        "FailureTarget",
+        "SuccessCriteriaMet",
+    }
+
+
+_GENERATION = NEVER_DECREASES.unless(  # a retry has written the status of an earlier namesake
+    lambda event: event.before.status.observed_generation > event.before.metadata.generation
+)
+_WORKLOAD: FieldRules = {"observedGeneration": _GENERATION, "collisionCount": NEVER_DECREASES}
+
+_RETRIED_WITH_OLD_STATUS = ("ReplicaSet", "StatefulSet", "DaemonSet")
+"""Kinds whose controller answers a conflict by writing the same status to the newer object."""
+
+RECORDED: Mapping[str, FieldRules] = {
+    "Pod": {"startTime": SET_ONCE},
+    **dict.fromkeys(("Deployment", "StatefulSet", "DaemonSet"), _WORKLOAD),
+    "ReplicaSet": {"observedGeneration": _GENERATION},
+    "PodDisruptionBudget": {"observedGeneration": _GENERATION},
+    "Job": {
+        "startTime": SET_ONCE.unless(_is_suspended_or_resumed),
+        "completionTime": SET_ONCE,
+        "conditions": only_grows("FailureTarget or SuccessCriteriaMet", _verdicts),
+        **_indexes_are_kept("completedIndexes"),
+        **_indexes_are_kept("failedIndexes"),
+    },
+    "CronJob": {"lastScheduleTime": NEVER_DECREASES, "lastSuccessfulTime": NEVER_DECREASES},
+    "HorizontalPodAutoscaler": {"lastScaleTime": NEVER_CLEARED},
+    "Namespace": {"phase": FieldRule("stays Terminating", lambda old, new: old != "Terminating")},
+    "ResourceClaim": {"allocation": NEVER_REPLACED},
+}
+"""By kind, the rules for the status, which the component that writes it must keep."""
+
+
+@transition(
+    "kube",
+    source="Kubernetes API reference; ValidateJobStatusUpdate; the kubelet's status manager",
+    sees=(ApiEvent,),
+    of=tuple(RECORDED),
+    only=Only(verbs=("updated",)),
+    ghosts=(pods_restartable_from_stale_status,),
+    unless=pod_terminated_without_its_kubelet,
+)
+def monotonic_status_fields_never_regress(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: ApiEvents,
+    forgotten: frozenset[str],
+) -> Iterator[str]:
+    """No component changes a status field that is set once, or takes back one that only advances.
+
+    Examples are start and completion times, observedGeneration and a Job's completed indexes.
+    Writes without a version check are exempt if they may be older than the stored status: those of
+    a kubelet that sets a pod up again, and a controller's retry after a restart or a failover.
+    """
+    for event in observed:
+        if event.before.status is event.obj.status or not is_built_in(event.by):
+            continue
+        for message in forbidden_changes(event, {"status": RECORDED[event.kind]}):
+            if event.uid not in forgotten and not _may_predate_stored_status(after, event):
+                yield about(event.uid, message)
+
+
+def _may_predate_stored_status(plane: ControlPlane, event: ApiEvent) -> bool:
+    if event.kind == "Pod":
+        is_mirror = "kubernetes.io/config.mirror" in event.obj.metadata.annotations
+        has_restarted = was_fault_injected(plane, "crash node", "crash process")
+        return event.by.endswith(GIVEN_UP) or (is_mirror and has_restarted)
+    return event.kind in _RETRIED_WITH_OLD_STATUS and (
+        plane.config.controller_replicas > 1 or was_fault_injected(plane, "crash process")
+    )

@@ -1,0 +1,146 @@
+"""No built-in component has a write rejected again and again through its own fault.
+
+Source: Kubernetes API conventions (HTTP status codes; concurrency control and consistency). The
+retries may leave the desired state intact, so that no convergence invariant reports them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.batch.cron_jobs import job_was_read_without_namespace
+from wavetank.invariants.kube.controllers.waste import REPEATS
+from wavetank.invariants.kube.oracle.names import is_built_in
+from wavetank.invariants.kube.oracle.public_facts import has_received_all_events, watched_streams
+from wavetank.invariants.kube.oracle.state import is_not_a_success
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import about
+from wavetank.model.api.meta import controller_of
+from wavetank.model.apiserver.requests import Create, Get, List, Request, target_of
+from wavetank.model.client.observed import Answered
+from wavetank.model.cluster.cast import component_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
+from wavetank.model.values import frozen
+from wavetank.model.world import Action
+
+REAL_REPEATS = 8
+"""The limit for a real program, in which one sync may try five times (``retry.DefaultRetry``)."""
+
+MAX_TARGETS = 64
+"""The number of targets remembered for a process, since a deleted one is never written again."""
+
+MALFORMED = (400, 405, 415, 422)
+OUTDATED = (404, 409)
+
+FROM_TEMPLATES = ("Pod", "PersistentVolumeClaim", "ResourceClaim", "Job")
+"""Kinds that are validated more strictly than the user's template from which they are made."""
+
+
+@frozen
+class Rejections:
+    """The ``count`` of rejections of one ``verb`` on the ``target``, a kind and a key.
+
+    ``crashes``: the fault budget's positions, because a restarted process has forgotten them.
+    """
+
+    target: tuple[str, str]
+    verb: str
+    crashes: tuple[int, ...]
+    count: int
+
+    def covers(self, request: Request) -> bool:
+        """Return whether the request is such a write, whatever its body."""
+        return (self.verb, self.target) == (type(request).__name__, target_of(request))
+
+
+RejectionsByProcess = FrozenMap[ProcessName, tuple[Rejections, ...]]
+
+
+def _is_writers_fault(plane: ControlPlane, seen: Answered) -> bool:
+    """Return whether a writer whose watches are up to date could have avoided the rejection."""
+    request, response = seen.request, seen.response
+    kind, key = target_of(request)
+    if response.code in MALFORMED:
+        if "admission webhook" in response.message:
+            return False
+        if isinstance(request, Create) and kind in FROM_TEMPLATES:
+            return any(e.field.startswith("metadata.ownerReferences") for e in response.causes)
+        return not plane.objects("MutatingWebhookConfiguration")
+    is_watched = any(e.partition("@")[0] == kind for e in watched_streams(plane, seen.process))
+    if not isinstance(request, Create):
+        return is_watched or response.code == 409
+    holder, owner = plane.stored_object(kind, key), controller_of(request.obj)
+    return bool(is_watched and holder and owner and controller_of(holder) == owner)
+
+
+@ghost(
+    "kube",
+    start=lambda plane: RejectionsByProcess(),
+    sees=(Answered, ApiEvent),
+    only=Only(where=is_not_a_success),
+)
+def predictable_rejections(
+    rejections: RejectionsByProcess,
+    before: ControlPlane,
+    seen: Answered | ApiEvent,
+    after: ControlPlane,
+) -> RejectionsByProcess:
+    """The avoidable rejections of each process's writes since their target was last written."""
+    if isinstance(seen, ApiEvent):
+        for name, own in rejections.items() if rejections else ():
+            kept = tuple(each for each in own if each.target != (seen.kind, seen.key))
+            if kept != own:
+                rejections = rejections.set(name, kept) if kept else rejections.discard(name)
+        return rejections
+    name, request = seen.process, seen.request
+    if not is_built_in(name) or isinstance(request, Get | List):
+        return rejections
+    if seen.response.code not in (*MALFORMED, *OUTDATED):
+        return rejections.discard(name)  # the retry of a failed sync may repeat any of its writes
+    if not has_received_all_events(after, name) or not _is_writers_fault(after, seen):
+        return rejections
+    crashes = tuple(after.faults.position(each) for each in ("crash process", "crash node"))
+    kept = tuple(each for each in rejections.get(name, ()) if each.crashes == crashes)
+    count = sum(each.count for each in kept if each.covers(request))
+    latest = Rejections(target_of(request), type(request).__name__, crashes, count + 1)
+    others = (each for each in kept if not each.covers(request))
+    return rejections.set(name, (*others, latest)[-MAX_TARGETS:])
+
+
+@transition(
+    "kube",
+    source="API conventions: HTTP status codes; concurrency control and consistency",
+    sees=(Answered,),
+    ghosts=(predictable_rejections,),
+    unless=job_was_read_without_namespace,
+    only=Only(where=is_not_a_success),
+)
+def controller_does_not_repeat_doomed_request(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Answered, ...],
+    rejections: RejectionsByProcess,
+) -> Iterator[str]:
+    """No controller, scheduler or kubelet has a write rejected repeatedly without an outside cause.
+
+    Examples are an invalid update or patch, an old resourceVersion, a write to a deleted object,
+    and a create for a name that its own dependent holds. Outside causes are a fault, a lagging
+    watch, another writer, admission control, a user's invalid template, and a name that a foreign
+    object holds. The Job of anomaly T22 is exempt.
+    """
+    for seen in observed if rejections else ():
+        request, is_real = seen.request, component_of(seen.process) in after.config.real_components
+        for each in rejections.get(seen.process, ()):
+            if each.count >= (REAL_REPEATS if is_real else REPEATS) and each.covers(request):
+                yield about(
+                    request.obj.metadata.name if isinstance(request, Create) else None,
+                    f"{seen.sentence()} ({seen.response.message}); this write has been rejected "
+                    f"{each.count} times, although the sender's watches are up to date and the "
+                    "object has not changed",
+                )

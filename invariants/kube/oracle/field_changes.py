@@ -1,0 +1,121 @@
+"""Rules on how an update may change a field, and their evaluation on two versions of an object."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from functools import cache
+from typing import Any
+
+from attrs import has
+
+from wavetank.model.api.codec import encode, layout
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.values import frozen
+
+_UNSET: tuple[Any, ...] = (None, "", (), [], {})
+
+
+@frozen
+class FieldRule:
+    """A rule in ``words``. ``allows(old, new)`` is asked only about values that differ.
+
+    The rule does not apply to a write for which ``exception(event)`` is true.
+    """
+
+    words: str
+    allows: Callable[[Any, Any], object]
+    exception: Callable[[ApiEvent], object] = lambda event: False
+
+    def unless(self, exception: Callable[[ApiEvent], object]) -> FieldRule:
+        """Return the rule with this exception."""
+        return FieldRule(self.words, self.allows, exception)
+
+
+FieldRules = Mapping[str, "FieldRule | FieldRules"]
+"""The rules for the fields of an object, nested and named as in a manifest."""
+
+
+def plain(value: Any) -> Any:
+    """Return a value as JSON data without empty fields, which mean the same as absent ones."""
+    if isinstance(value, Mapping):
+        items = ((key, plain(each)) for key, each in value.items())
+        return {key: each for key, each in items if each is not None} or None
+    if isinstance(value, tuple | list):
+        return [plain(each) for each in value] or None
+    if has(type(value)) and hasattr(value, "rest"):
+        return plain(encode(value))
+    return None if value in _UNSET else value
+
+
+@cache
+def _attributes(cls: type[Any]) -> dict[str, str]:
+    return {slot.key: slot.name for slot in layout(cls)} if has(cls) else {}
+
+
+def field_of(value: Any, name: str) -> Any:
+    """Return a field by its API name, whether or not the model has a type for it, or None."""
+    if attribute := _attributes(value.__class__).get(name):
+        return getattr(value, attribute)
+    untyped = getattr(value, "rest", value)
+    return untyped.get(name) if hasattr(untyped, "get") else None
+
+
+def differ_only_in(old: Any, new: Any, *names: str) -> bool:
+    """Return whether two values of one type are equal apart from these fields."""
+    others = {*_attributes(old.__class__), *old.rest, *new.rest}.difference(names)
+    if all(field_of(old, name) == field_of(new, name) for name in others):
+        return True
+    was, now = plain(old) or {}, plain(new) or {}  # with defaults, which one of them may spell out
+    return all(was.get(name) == now.get(name) for name in others)
+
+
+def immutable_except(*names: str) -> FieldRule:
+    """Return the rule that only these fields of a value may change."""
+    words = f"is immutable except for {', '.join(names)}"
+    return FieldRule(words, lambda old, new: differ_only_in(old, new, *names))
+
+
+def only_grows(what: str, items: Callable[[Any], Any]) -> FieldRule:
+    """Return the rule that a value keeps all its ``items``."""
+    return FieldRule(
+        f"never loses {what}", lambda old, new: set(items(old or ())) <= set(items(new or ()))
+    )
+
+
+IMMUTABLE = FieldRule("is immutable", lambda old, new: False)
+SET_ONCE = FieldRule("cannot change once it is set", lambda old, new: plain(old) is None)
+NEVER_REPLACED = FieldRule("can only be set or cleared", lambda old, new: not (old and new))
+NEVER_CLEARED = FieldRule("is never cleared", lambda old, new: new is not None)
+NEVER_DECREASES = FieldRule("never decreases", lambda old, new: (old or 0) <= (new or 0))
+NEVER_INCREASES = FieldRule(
+    "is never cleared or increased", lambda old, new: old is None or (new is not None and new < old)
+)
+
+
+def forbidden_changes(event: ApiEvent, rules: FieldRules) -> Iterator[str]:
+    """Yield a message for each rule that an update breaks. The rule named "" covers its parent."""
+    return _violations(event, rules, event.before, event.obj, ())
+
+
+def _violations(
+    event: ApiEvent, rules: FieldRules, was: Any, now: Any, parent: tuple[str, ...]
+) -> Iterator[str]:
+    for name, rule in rules.items():
+        old, new = (field_of(was, name), field_of(now, name)) if name else (was, now)
+        if old is new:
+            continue
+        path = (*parent, name) if name else parent
+        if not isinstance(rule, FieldRule):
+            yield from _violations(event, rule, old, new, path)
+        elif old != new and not rule.allows(old, new) and not rule.exception(event):
+            old, new = plain(old), plain(new)
+            if old != new:
+                change = "it changed" if event.kind == "Secret" else _describe(old, new)
+                yield f"{event.sentence()}: {'.'.join(path)} {rule.words}, but {change}"
+
+
+def _describe(old: Any, new: Any) -> str:
+    if isinstance(old, dict) and isinstance(new, dict):
+        return f"{', '.join(key for key in old | new if old.get(key) != new.get(key))} changed"
+    was, now = ("unset" if each is None else f"{each!s:.200}" for each in (old, new))
+    return f"it changed from {was} to {now}"
