@@ -26,7 +26,6 @@ from wavetank.invariants.evaluation import (
     run_monitors,
     without_excused,
 )
-from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, reject_private_reads
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -85,6 +84,11 @@ class Checker(Generic[W]):
     invariants: tuple[Invariant, ...]
     _turns: Dispatcher = field(init=False, repr=False, eq=False)
     _stopwatch: Stopwatch | None = field(init=False, repr=False, eq=False)
+    _held: tuple[LivenessStatus, ...] = field(init=False, repr=False, eq=False)
+
+    @_held.default
+    def _statuses_when_held(self) -> tuple[LivenessStatus, ...]:
+        return tuple([LivenessStatus(i, ()) for i in self.invariants if i.kind is Kind.EVENTUALLY])
 
     @_turns.default
     def _by_what_they_read(self) -> Dispatcher:
@@ -107,19 +111,20 @@ class Checker(Generic[W]):
         names = {component.name for component in layer.components}
         return cls(layer, tuple(inv for inv in invariants if inv.component in names))
 
-    def _of_kind(self, kind: Kind) -> tuple[Invariant, ...]:
+    def of_kind(self, kind: Kind) -> tuple[Invariant, ...]:
+        """Return the invariants of one kind."""
         return self._turns.of_kind[kind]
 
     def start(self, world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
         """Return the initial checker state and the violations in the initial state."""
+        parts = self._parts(world)
         possible = (
             inv
-            for inv in self._of_kind(Kind.SOMETIMES)
-            if inv.needs is None or inv.needs(self._part(inv, world))
+            for inv in self.of_kind(Kind.SOMETIMES)
+            if inv.needs is None or inv.needs(parts[inv.component])
         )
-        ghosts = FrozenMap({g.name: g.start(self._part(g, world)) for g in self._turns.ghosts})
-        stateful = (inv for inv in self._of_kind(Kind.HISTORY) if inv.start is not None)
-        monitors = FrozenMap({inv.name: inv.start for inv in stateful})
+        by_name, monitors = self._turns.ghosts_by_name, self._turns.initial_monitors
+        ghosts = FrozenMap.in_order({g.name: g.start(parts[g.component]) for g in by_name})
         views = self._turns.sides(None, world).now
         evidence: EvidenceList = []
         for group in self._turns.asked(_ALL_CHANGED, self._turns.unmet(views)):
@@ -138,8 +143,11 @@ class Checker(Generic[W]):
             for inv in self.invariants
         )
 
-    def _part(self, reader: Invariant | Ghost[Any], world: W) -> Any:
+    def _part(self, reader: Invariant, world: W) -> Any:
         return self._turns.parts[reader.component](world)
+
+    def _parts(self, world: W) -> dict[str, Any]:
+        return {name: of(world) for name, of in self._turns.parts.items()}
 
     def _view(self, invariant: Invariant, world: W) -> Any:
         part, select = self._part(invariant, world), invariant.reads or invariant.each
@@ -247,7 +255,8 @@ class Checker(Generic[W]):
         """Return each ``eventually`` invariant's bound, in rounds, for a recovery phase starting
         here.
         """
-        return {i.name: i.rounds(self._part(i, world)) for i in self._of_kind(Kind.EVENTUALLY)}
+        parts = self._parts(world)
+        return {i.name: i.rounds(parts[i.component]) for i in self.of_kind(Kind.EVENTUALLY)}
 
     def reached(
         self, world: W, readings: CheckerState | None = None, only: Container[str] | None = None
@@ -256,17 +265,21 @@ class Checker(Generic[W]):
 
         ``readings`` supplies the values for invariants that read ghost variables.
         """
-        statuses = []
-        for inv in self._of_kind(Kind.EVENTUALLY):
+        statuses, parts = [], self._parts(world)
+        for held in self._held:
+            inv = held.invariant
             if only is not None and inv.name not in only:
                 continue
-            part = self._part(inv, world)
+            part = parts[inv.component]
             if inv.needs is not None and not inv.needs(part):
-                statuses.append(LivenessStatus(inv, ()))
+                statuses.append(held)
                 continue
             missing: list[str] = []
-            ghost_values = () if readings is None else ghost_arguments(inv, readings.ghosts)
+            ghost_values = ghost_arguments(inv, readings.ghosts) if readings and inv.ghosts else ()
             value = drain_generator(inv.check(part, *ghost_values), missing)
+            if not missing and value is None:
+                statuses.append(held)
+                continue
             if missing and readings is not None:
                 unmet = without_excused([(inv, each) for each in missing], readings.ghosts)
                 missing = [message for _, message in unmet]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import lru_cache
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from typing import Any
 
 from wavetank.invariants.evaluation import Deliveries, InvariantGroup, NamedValues
@@ -23,6 +23,7 @@ from wavetank.invariants.step_diff import (
     fields_read,
 )
 from wavetank.invariants.topics import Filtered, passes_filters, predicates_for, topic_getter
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
@@ -144,14 +145,17 @@ class Dispatcher:
     """
 
     def __init__(self, parts: Mapping[str, Projection], invariants: tuple[Invariant, ...]) -> None:
-        self.parts = parts
         self.ghosts = _collect_ghosts(invariants)
+        self.ghosts_by_name = sorted(self.ghosts, key=attrgetter("name"))
         self.of_kind = {k: tuple([i for i in invariants if i.kind is k]) for k in Kind}
+        stateful = (inv for inv in self.of_kind[Kind.HISTORY] if inv.start is not None)
+        self.initial_monitors: NamedValues = FrozenMap({inv.name: inv.start for inv in stateful})
         self._invariants = invariants
         self._places: dict[Any, int] = {}
         self._needs: dict[Any, int] = {}
         views: dict[tuple[str, Projection | None], int] = {}
         readers: tuple[Invariant | Ghost[Any], ...] = (*invariants, *self.ghosts)
+        self.parts = {each.component: parts[each.component] for each in readers}
         for reader in readers:
             reads = None if isinstance(reader, Ghost) else reader.reads or reader.each
             reads, when = canonical_view(reads), canonical_view(reader.when)

@@ -13,7 +13,11 @@ from wavetank.model.frozen_map import SMALL, FrozenMap
 
 FEW = st.dictionaries(st.integers(0, 9), st.integers())
 KEYS = st.integers(0, 4 * SMALL)
-MANY = st.dictionaries(KEYS, st.integers(0, 3), min_size=SMALL - 2, max_size=2 * SMALL)
+MANY = st.builds(
+    lambda random, size: {k: random.randint(0, 3) for k in random.sample(range(4 * SMALL), size)},
+    st.randoms(use_true_random=True),
+    st.integers(SMALL - 2, SMALL + 2) | st.integers(SMALL, 2 * SMALL),
+)
 ENTRIES = FEW | MANY
 
 
@@ -26,7 +30,7 @@ def made_one_by_one(pairs: Mapping[int, int]) -> FrozenMap[int, int]:
 
 @pytest.mark.slow
 @settings(max_examples=40)
-@given(ENTRIES, st.randoms())
+@given(ENTRIES, st.randoms(use_true_random=True))
 def test_equal_maps_are_equal_hash_equal_and_iterate_alike(entries, random) -> None:
     pairs = list(entries.items())
     random.shuffle(pairs)

@@ -24,7 +24,7 @@ from typing import Generic, TypeVar
 
 from attrs import define
 
-from wavetank.invariants.checker import Checker, CheckerState
+from wavetank.invariants.checker import Checker, CheckerState, LivenessStatus
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.canonical import OutlinedForm
@@ -80,7 +80,7 @@ def run_calm_phase(
     ``expand`` replaces each action of a round with the steps to take for it.
     """
     layer, guards = checker.layer, GuardCache(checker.layer)
-    streaks = {inv.name: _Streak(inv) for inv in checker.invariants if inv.kind is Kind.EVENTUALLY}
+    streaks = {inv.name: _Streak(inv) for inv in checker.of_kind(Kind.EVENTUALLY)}
     bounds = checker.bounds(world)
     actions: list[Action] = []
     ends: list[int] = []
@@ -88,10 +88,11 @@ def run_calm_phase(
     rounds = 0
     is_final_check = False
     while streaks:
+        settled = bounds.keys() - streaks.keys()
         missing = _update_streaks(checker, world, readings, streaks)
         if rounds and not streaks and not is_final_check:
             is_final_check = True
-            missing = _recheck_all(checker, world, readings, streaks)
+            missing = _recheck(checker.reached(world, readings, settled), streaks)
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(world).items()}
                 visited = _VisitedShapes(layer.shape)
@@ -226,15 +227,13 @@ def _update_streaks(
     return tuple(missing)
 
 
-def _recheck_all(
-    checker: Checker[W], world: W, readings: CheckerState, streaks: dict[str, _Streak]
-) -> tuple[Finding, ...]:
-    """Recheck all invariants once the last one is reached, and wait again for any that fail.
+def _recheck(settled: Iterable[LivenessStatus], streaks: dict[str, _Streak]) -> tuple[Finding, ...]:
+    """Once the last invariant is reached, wait again for those of the earlier ones that now fail.
 
     Many hold at first only because nothing has happened yet. For example, old revisions cannot
     exceed their limit before a rollout has finished.
     """
-    failing = [each for each in checker.reached(world, readings) if each.missing]
+    failing = [each for each in settled if each.missing]
     streaks.update(
         {each.invariant.name: _Streak(each.invariant, ended=each.missing) for each in failing}
     )

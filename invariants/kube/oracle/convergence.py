@@ -31,6 +31,7 @@ MAX_ROLLOUT_ROUNDS = 360
 """One hour, in rounds. Rollouts that legitimately take longer need not complete."""
 
 
+@once
 def rounds_to_converge(plane: ControlPlane) -> int:
     """Return the rounds of the fair schedule within which every checked rollout can complete."""
     rollouts = [

@@ -7,6 +7,7 @@ share one of these objects therefore share the work of finding what the step cha
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import cache
 from operator import attrgetter
 from typing import Any
 
@@ -35,9 +36,11 @@ def no_state(plane: ControlPlane) -> None:
     """Read no state, so that an invariant is checked only when its ghost variables change."""
 
 
+@cache
 def runs_controllers(*controllers: str) -> Callable[[ControlPlane], bool]:
     """Return a predicate for ``needs=``: the cluster is configured to run all these controllers."""
-    return depends_on("names")(lambda plane: all(has_process(plane, name) for name in controllers))
+    runs = once(lambda plane: all(has_process(plane, name) for name in controllers))
+    return depends_on("names")(runs)
 
 
 @depends_on("config")
