@@ -14,6 +14,7 @@ from wavetank.manifests.files import read_texts
 from wavetank.manifests.located_yaml import Located, parse_documents
 from wavetank.manifests.repository import ReadOptions
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.format_versions import UNVERSIONED, check_format_version
 from wavetank.support.namespaces import check_namespace
 
 CONFIG_NAME = ".wavetank.yaml"
@@ -75,10 +76,8 @@ def read_config(path: Path | None) -> CheckConfig:
 
 
 def _check_version(path: Path, fields: dict[str, Located]) -> None:
-    version = fields.get("version", Located(1, 1))
-    if type(version.value) is not int or not 1 <= version.value <= CONFIG_VERSION:
-        message = f"version: expected 1 to {CONFIG_VERSION}; a later one needs a newer wavetank"
-        raise _error(path, version, message)
+    version = fields.get("version", Located(UNVERSIONED, 1))
+    check_format_version(version.plain(), CONFIG_VERSION, f"{path}: line {version.line}")
     for key in _REPOSITORY_KEYS:
         if key in fields and version.value < 2:
             raise _error(path, fields[key], f"{key} needs the line `version: 2` in this file")

@@ -18,7 +18,7 @@ from wavetank.cli.terminal import print_detail, print_line, print_result, status
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
 from wavetank.live.checker import LiveResult, check_history, check_history_file
-from wavetank.live.history import HistoryLine
+from wavetank.live.history import HistoryLine, format_history
 from wavetank.report.verdicts import VERDICTS
 from wavetank.support.errors import BadInput
 from wavetank.support.platforms import require_posix
@@ -153,7 +153,7 @@ def _save_history(lines: list[HistoryLine], seed: int, folder: Path) -> Path:
     """Write the history atomically to a new file and return its path."""
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        temporary = write_temporary("".join(json.dumps(line) + "\n" for line in lines), folder)
+        temporary = write_temporary(format_history(lines), folder)
     except OSError as error:
         raise BadInput(f"--save {folder}: cannot be written: {error.strerror}") from None
     try:

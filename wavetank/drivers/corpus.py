@@ -16,6 +16,7 @@ from wavetank.invariants.renamed import present_name, released_name
 from wavetank.model.digest import digest
 from wavetank.model.world import Action, Model
 from wavetank.support.errors import BadInput
+from wavetank.support.format_versions import UNVERSIONED, check_format_version
 from wavetank.traces.codec import from_json_data, to_json_data
 from wavetank.traces.trace_file import replace_file
 
@@ -26,6 +27,7 @@ Corpus: TypeAlias = dict[str, dict[str, list[EncodedActions]]]
 """Action sequences by model and configuration, then by coverage target or violated invariant."""
 
 FORMAT = "wavetank corpus"
+CORPUS_VERSION = 1
 
 SEQUENCES_PER_TARGET = 2
 """The number of sequences kept for each target: the shortest and the latest."""
@@ -84,6 +86,7 @@ def read_corpus(folder: Path, layer: str) -> Corpus:
 def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
     try:
         data = json.loads(path.read_bytes())
+        check_format_version(data.get("version", UNVERSIONED), CORPUS_VERSION, str(path))
         shelf: dict[str, list[EncodedActions]] = data["ways"]
         items = (item for ways in shelf.values() for way in ways for item in way)
         if data["format"] == FORMAT and all(isinstance(item, dict) for item in items):
@@ -103,4 +106,5 @@ def write_corpus(folder: Path, corpus: Corpus) -> None:
             {name: _read_corpus_file(path)} if path.exists() else {}, {name: shelf}
         )
         ways = {released_name(goal): each for goal, each in both[name].items()}
-        replace_file(path, json.dumps({"format": FORMAT, "ways": ways}) + "\n")
+        data = {"format": FORMAT, "version": CORPUS_VERSION, "ways": ways}
+        replace_file(path, json.dumps(data) + "\n")

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -21,6 +22,7 @@ from wavetank.invariants.histories.offline import Operation, Specification
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, STORE_SPEC, TEXT_SPEC
 from wavetank.support import input_files
 from wavetank.support.errors import BadInput, truncate_name
+from wavetank.support.format_versions import UNVERSIONED, check_format_version
 
 LOG_LINE = re.compile(r"(?:.*?jepsen\.util\b[\s:-]*?\s)?(:?\w+)\s+:(\w+)\s+:([\w-]+)\s+(.*)")
 OTHER_LOG_LINE = re.compile(r"(?!.*jepsen\.util)(?:\S+ \S+\s+)?(?:INFO|WARN|DEBUG|ERROR)\s")
@@ -34,6 +36,10 @@ _EXPECTED = (
     "an EDN map or a JSON object"
 )
 TYPES = ("invoke", "ok", "fail", "info")
+
+HISTORY_FORMAT = "wavetank history"
+HISTORY_VERSION = 1
+"""``wavetank live`` writes both in the first line, as ``format`` and ``version``."""
 
 MAX_HISTORY_BYTES = 512 * input_files.MEBIBYTE
 MAX_HISTORY_LINES = 5_000_000
@@ -69,8 +75,19 @@ def read_history(path: Path) -> History:
 
 
 def read_text(path: Path) -> str:
-    """Return the text of a history file. Raises ``BadInput`` if it is unreadable or too large."""
-    return input_files.read_text(path, MAX_HISTORY_BYTES)
+    """Return a history file's text. Raises ``BadInput`` if unreadable, too large or too new."""
+    text = input_files.read_text(path, MAX_HISTORY_BYTES)
+    _check_version(text, str(path))
+    return text
+
+
+def _check_version(text: str, where: str) -> None:
+    """Other tools' events may have a ``version`` field of their own, so ``format`` must match."""
+    if JSON_OBJECT.match(text := text.lstrip()):
+        with suppress(ValueError, RecursionError):  # the parser reports these, with the line
+            first, _ = json.JSONDecoder().raw_decode(text)
+            if first.get("format") == HISTORY_FORMAT:
+                check_format_version(first.get("version", UNVERSIONED), HISTORY_VERSION, where)
 
 
 def parse_history(text: str, where: str) -> History:

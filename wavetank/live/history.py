@@ -12,12 +12,15 @@ one of these values of ``f``:
   more than 3 s of such stability.
 - ``stored``, ``compacted``: each member's final changes and hash; the compaction that follows.
 - ``began``, ``interrupted``, ``heal``, a fault's name: the run itself.
+
+The first line of a file also has its ``format`` and ``version``; without them, it is version 1.
 """
 
 from __future__ import annotations
 
+import json
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
 from threading import Lock
@@ -25,6 +28,7 @@ from typing import Any
 
 from attrs import astuple
 
+from wavetank.histories.jepsen import HISTORY_FORMAT, HISTORY_VERSION
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.requests import DeleteRange, KeyValue, Put, Txn
 from wavetank.model.etcd.watch_stream import WatchedEvent
@@ -61,6 +65,12 @@ class HistoryRecorder:
         with self._lock:
             self._values += 1
             return str(self._values)
+
+
+def format_history(lines: Sequence[HistoryLine]) -> str:
+    """Return the text of a history file."""
+    first = {"format": HISTORY_FORMAT, "version": HISTORY_VERSION, **lines[0]}
+    return "".join(json.dumps(line) + "\n" for line in (first, *lines[1:]))
 
 
 def entries_of(lines: Iterable[HistoryLine], f: str) -> Iterator[tuple[str, Any]]:

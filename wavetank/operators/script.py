@@ -2,10 +2,14 @@
 
 .. code-block:: yaml
 
+    version: 1
+    operations:
     - create: Website/home            # an object of the manifests, or a whole object
     - patch: Website/default/home     # the namespace is optional
       with: {spec: {replicas: 5}}
     - delete: Website/home
+
+The list alone is a script of version 1.
 """
 
 from __future__ import annotations
@@ -25,6 +29,9 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.operators.user_operations import Operations, Scenario, UserOperation
 from wavetank.serve.discovery import served_kinds
 from wavetank.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.support.format_versions import UNVERSIONED, check_format_version
+
+SCRIPT_VERSION = 1
 
 _KEYS = {"create": {"create"}, "patch": {"patch", "with"}, "delete": {"delete"}}
 _FORMS = "`create: Kind/name`, `patch: Kind/name` and `with: {...}`, or `delete: Kind/name`"
@@ -55,9 +62,7 @@ def read_script(path: Path, config: KubeConfig) -> ScriptedUser:
     """Read a script for the cluster ``config``. Raises ``BadInput`` with the file and line."""
     reader, operations = _ScriptReader(config), []
     for _, document in parse_documents(read_text(path), str(path)):
-        if not isinstance(document.value, list):
-            raise BadInput(f"{path}:{document.line}: expected a list of operations: {_FORMS}")
-        for item in document.value:
+        for item in _items_of(document, path):
             try:
                 operations.append(reader.operation(item))
             except BadInput as error:
@@ -65,6 +70,20 @@ def read_script(path: Path, config: KubeConfig) -> ScriptedUser:
     if not operations:
         raise BadInput(f"{path}: the script is empty; expected a list of operations: {_FORMS}")
     return ScriptedUser(tuple(operations), tuple(reader.initial.values()))
+
+
+def _items_of(document: Located, path: Path) -> list[Located]:
+    """Return the operations of one YAML document, after checking its version."""
+    fields = document.value
+    if isinstance(fields, dict) and fields.keys() & {"version", "operations"}:
+        version = fields.get("version", Located(UNVERSIONED, 1))
+        check_format_version(version.plain(), SCRIPT_VERSION, f"{path}:{version.line}")
+        if fields.keys() - {"version"} != {"operations"}:
+            raise BadInput(f"{path}:{document.line}: expected the keys `version` and `operations`")
+        document = fields["operations"]
+    if not isinstance(document.value, list):
+        raise BadInput(f"{path}:{document.line}: expected a list of operations: {_FORMS}")
+    return document.value
 
 
 def _identity(data: dict[str, Any]) -> tuple[str, str, str]:
