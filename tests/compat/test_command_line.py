@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, frozen, label
+from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, frozen, label
 from tests.compat.observe import key_paths
 from wavetank import cli
 from wavetank.plugin import plugin
@@ -19,6 +19,9 @@ CHANGED_ENTRIES = ("$.actions.", "$.ignored_fields.")
 
 It counts actions by their name in traces instead of their class, and reads more manifest fields.
 """
+
+CORRECTED = "hunt --operator examples/operator/tidy.py"
+"""That example does not recreate a deleted child, which earlier releases did not notice."""
 
 
 def subcommands(parser):
@@ -59,7 +62,7 @@ def test_pytest_has_its_options_and_fixtures(release, pytestconfig):
 
 OUTPUTS = [
     pytest.param(release, row, id=f"{release.name}-{row['arguments'][:45]}")
-    for release in (RELEASES if EXHAUSTIVE else (SECOND,))
+    for release in (RELEASES if EXHAUSTIVE else RELEASES[-1:])
     for row in frozen(release, "json_outputs")
     if EXHAUSTIVE or not row["arguments"].startswith(SLOW)
 ]
@@ -76,11 +79,19 @@ def copies(tmp_path_factory):
 @pytest.mark.parametrize("release, old", OUTPUTS)
 def test_a_json_output_has_all_its_keys(release, old, copies, monkeypatch, capsys):
     monkeypatch.chdir(copies / release.name)
-    assert cli.main(shlex.split(old["arguments"])) == old["exit_code"]
+    code = 1 if old["arguments"].startswith(CORRECTED) else old["exit_code"]
+    assert cli.main(shlex.split(old["arguments"])) == code
     keys = key_paths(json.loads(capsys.readouterr().out))
-    rows = (row for row in frozen(FIRST, "json_outputs") if row["arguments"] == old["arguments"])
-    first = {key for row in rows for key in row["keys"] if not key.startswith(CHANGED_ENTRIES)}
-    assert first.union(old["keys"] if release == SECOND else ()) - keys == set()
+    released = {
+        key
+        for each in RELEASES[: RELEASES.index(release) + 1]
+        for row in frozen(each, "json_outputs")
+        if row["arguments"] == old["arguments"]
+        for key in row["keys"]
+        if each != FIRST or not key.startswith(CHANGED_ENTRIES)
+        if each == release or not key.startswith("$.requests.")  # each has its own history
+    }
+    assert released - keys == set()
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from importlib import import_module
 import pytest
 
 from tests.apart import apart
-from tests.compat.fixtures import RELEASES, frozen
+from tests.compat.fixtures import FIRST, RELEASES, SECOND, frozen
 from tests.paths import ROOT
 from wavetank.compat.imports import aliases
 
@@ -58,6 +58,7 @@ def test_every_name_resolves_except_those_listed_as_removed(run):
                 missing |= {(module, name) for name in unresolved(module, names)}
             for statement in frozen(release, "imports"):
                 exec(statement, {})
+        for release in (FIRST, SECOND):
             for name in frozen(release, "dotted_names"):
                 pkgutil.resolve_name(name)
         assert missing == removed, (sorted(missing - removed), sorted(removed - missing))

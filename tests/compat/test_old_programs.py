@@ -7,7 +7,7 @@ import warnings
 import pytest
 
 from tests.apart import apart
-from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, label
+from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, label
 from wavetank.cli import main
 from wavetank.invariants.renamed import present_name
 
@@ -53,8 +53,9 @@ def test_the_command_line_shows_the_warnings_of_an_extension_file(tmp_path):
 
 
 @pytest.mark.parametrize("example", ["own_plugin.py", "own_world.py"])
-def test_the_other_examples_of_the_second_release_load(example, wavetank):
-    done = wavetank("worlds", "--with", str(SECOND / "examples" / example))
+@pytest.mark.parametrize("release", RELEASES[1:], ids=label)
+def test_the_other_examples_load(release, example, wavetank):
+    done = wavetank("worlds", "--with", str(release / "examples" / example))
     assert done.returncode == 0, done.stderr
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 from attrs import evolve
 
-from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, frozen, label
+from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, THIRD, frozen, label
 from tests.shipped_traces import shipped_traces
 from wavetank.invariants.renamed import released_name
 from wavetank.model.api.pod import Container, ResourceRequirements
@@ -30,14 +30,14 @@ def only(release, pattern):
 
 @pytest.mark.slow
 def test_every_shipped_trace_opens():
-    assert len(SHIPPED) == 35 + 161
+    assert len(SHIPPED) == 35 + 161 + 163
     named_alike = 0
     for path in SHIPPED:
         trace = read_trace(path)
-        if path.is_relative_to(SECOND):
+        if not path.is_relative_to(FIRST):
             assert len(trace.digests) == len(trace.actions) + 1, path
             stem = path.stem.replace(released_name(trace.invariant), trace.invariant)
-            named_alike += trace_name(trace) == stem
+            named_alike += path.is_relative_to(SECOND) and trace_name(trace) == stem
         else:  # recognized as one whose digests say nothing about the present model
             assert not trace.digests, path
     assert named_alike == 154  # as in c07ea808, which had kept seven names from earlier commits
@@ -53,16 +53,17 @@ def test_a_trace_of_a_corrected_model_error_names_the_impossible_step(path):
     assert (outcome.outcome, outcome.step) == ("not_enabled", 4)
 
 
-DRIFTED = only(SECOND, "kube-F5-*")
-"""Its warm-up synced both of two overlapping budgets, which Kubernetes does not (anomaly F21)."""
+DRIFTED = [only(release, "kube-F5-*") for release in (SECOND, THIRD)]
+"""Their warm-up synced both of two overlapping budgets, which Kubernetes does not (anomaly F21)."""
 
 
-def test_a_trace_whose_states_were_corrected_keeps_its_violation():
-    outcome = replay(read_trace(DRIFTED))
+@pytest.mark.parametrize("path", DRIFTED, ids=label)
+def test_a_trace_whose_states_were_corrected_keeps_its_violation(path):
+    outcome = replay(read_trace(path))
     assert (outcome.outcome, outcome.drifted) == ("same", 0)
 
 
-@pytest.mark.parametrize("path", [e for e in REPLAYED if e not in (*CORRECTED, DRIFTED)], ids=label)
+@pytest.mark.parametrize("path", [e for e in REPLAYED if e not in CORRECTED + DRIFTED], ids=label)
 def test_a_trace_reproduces_its_violation_without_drift(path):
     outcome = replay(read_trace(path))
     assert (outcome.outcome, outcome.drifted) == ("same", None), outcome.why

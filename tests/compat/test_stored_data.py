@@ -1,4 +1,4 @@
-"""Corpora, checkpoints, recordings, histories and caches of release c07ea808 still open."""
+"""Corpora, checkpoints, recordings, histories and caches of earlier releases still open."""
 
 import json
 import shutil
@@ -7,7 +7,7 @@ import zlib
 
 import pytest
 
-from tests.compat.fixtures import EXHAUSTIVE, SECOND, frozen
+from tests.compat.fixtures import EXHAUSTIVE, RELEASES, SECOND, frozen, label
 from wavetank.cli import main
 from wavetank.drivers.corpus import corpus_key, decode_actions, encode_actions, read_corpus
 from wavetank.hunts.request import HuntRequest
@@ -17,11 +17,14 @@ from wavetank.traces.trace_file import read_trace
 CHECKPOINTS = frozen(SECOND, "checkpoints")
 COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
 
+each_release = pytest.mark.parametrize("release", RELEASES[1:], ids=label)
+
 
 @pytest.mark.parametrize("model", ["raft", "etcd", "kube"])
-def test_a_corpus_opens_whole(model):
-    order, corpus = HuntRequest.of(world=model), read_corpus(SECOND / "corpus", model)
-    assert len(corpus) == len(list(SECOND.glob(f"corpus/{model}-*"))) > 0
+@each_release
+def test_a_corpus_opens_whole(release, model):
+    order, corpus = HuntRequest.of(world=model), read_corpus(release / "corpus", model)
+    assert len(corpus) == len(list(release.glob(f"corpus/{model}-*"))) > 0
     ways = [way for shelf in corpus.values() for each in shelf.values() for way in each]
     assert ways
     for way in ways:
@@ -33,9 +36,9 @@ def test_a_corpus_opens_whole(model):
 def resume(tmp_path, capsys):
     """``resume(name, *arguments)``: continue a copy of a checkpoint, and return code and output."""
 
-    def run(name, *arguments):
+    def run(name, *arguments, release=SECOND):
         if not (tmp_path / name).exists():
-            shutil.copytree(SECOND / "checkpoints" / name, tmp_path / name)
+            shutil.copytree(release / "checkpoints" / name, tmp_path / name)
         options = ["--checkpoint", str(tmp_path / name), "--no-save", "--json"]
         code = main(["explore", *(arguments or CHECKPOINTS[name]["arguments"]), *options])
         printed = capsys.readouterr()
@@ -45,12 +48,14 @@ def resume(tmp_path, capsys):
 
 
 @pytest.mark.parametrize("name", ["raft", "kube", *["kube_plain", "raft_symmetry"] * EXHAUSTIVE])
-def test_a_checkpoint_resumes_to_the_same_counts(name, resume, tmp_path):
-    code, result = resume(name)
-    assert code == CHECKPOINTS[name]["exit_code"]
-    assert {count: result[count] for count in COUNTS} == CHECKPOINTS[name]["final"]
-    for path in (SECOND / "checkpoints" / name).iterdir():
-        assert (tmp_path / name / "wavetank-0.1.0" / path.name).read_bytes() == path.read_bytes()
+@each_release
+def test_a_checkpoint_resumes_to_the_same_counts(release, name, resume, tmp_path):
+    (code, result), old = resume(name, release=release), frozen(release, "checkpoints")[name]
+    assert code == old["exit_code"], result
+    assert {count: result[count] for count in COUNTS} == old["final"]
+    (backup,) = (tmp_path / name).glob("wavetank-0.*")
+    for path in (release / "checkpoints" / name).iterdir():
+        assert (backup / path.name).read_bytes() == path.read_bytes()
 
 
 @pytest.mark.slow
@@ -115,9 +120,9 @@ def test_the_states_of_an_old_checkpoint_are_verified_with_the_present_files(
         assert "different code" in wavetank("explore", "polite", "candidates=3", *options).stderr
 
 
-@pytest.mark.parametrize("name", ["session", "session_with_faults"])
-def test_a_served_session_replays_without_drift(name):
-    trace = read_trace(SECOND / "recordings" / f"{name}.json")
+@pytest.mark.parametrize("path", sorted(SECOND.parent.glob("*/recordings/session*")), ids=label)
+def test_a_served_session_replays_without_drift(path):
+    trace = read_trace(path)
     outcome = replay(trace)
     assert (outcome.outcome, outcome.step, outcome.drifted) == ("holds", len(trace.actions), None)
 
@@ -130,15 +135,17 @@ def test_a_served_session_is_served_again_with_its_fault(wavetank):
 
 
 @pytest.mark.skipif(not EXHAUSTIVE, reason="runs a real operator")
-def test_the_trace_of_an_operator_hunt_replays(wavetank):
-    (trace,) = SECOND.glob("recordings/served-*")
-    operator = SECOND / "examples" / "operator" / "forgetful.py"
+@each_release
+def test_the_trace_of_an_operator_hunt_replays(release, wavetank):
+    (trace,) = release.glob("recordings/served-*")
+    operator = release / "examples" / "operator" / "forgetful.py"
     assert wavetank("replay", str(trace), "--operator", str(operator)).returncode == 1
 
 
-def test_histories_get_their_verdicts():
-    assert main(["live", "--history", str(SECOND / "histories" / "live-0.jsonl")]) == 0
-    assert main(["linearizable", str(SECOND / "histories" / "stale_read.jsonl")]) == 1
+@each_release
+def test_histories_get_their_verdicts(release):
+    assert main(["live", "--history", str(release / "histories" / "live-0.jsonl")]) == 0
+    assert main(["linearizable", str(release / "histories" / "stale_read.jsonl")]) == 1
 
 
 def test_cached_measurements_of_older_code_are_neither_reused_nor_lost(tmp_path, capsys):

@@ -17,6 +17,9 @@ REPLACEMENTS = {"": "wavetank.checks.rules:declared"}
 FINDING_TYPES = tuple(each for each in declared("FINDING_TYPES") if each.name)
 STATIC_CHECKS = declared("STATIC_CHECKS")
 
+MAX_TRIAL_OBJECTS, TRIAL_SECONDS = 500, 5.0
+"""Former limits on the trial of a fix. Nothing reads them."""
+
 
 def suspect_misconfigurations(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the suspected findings of the four modules that this function combined."""
