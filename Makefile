@@ -12,31 +12,43 @@ READY := $(VENV)/.ready
 PROGRAMS := build/programs
 NODE_CLIENT := build/node/node_modules/@kubernetes/client-node
 OPERATORS := build/operators
-LOWEST_HYPOTHESIS := $(shell sed -n 's/^ *"hypothesis>=\([0-9.]*\)".*/\1/p' pyproject.toml)
-LOWEST := build/hypothesis-$(LOWEST_HYPOTHESIS)
+PINS := requirements-dev.txt
+NEWEST_PYTHON := 3.15
+SAMPLE := tests/drivers/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
+  tests/packaging/test_dependencies.py tests/invariants/feasibility/test_deciders.py \
+  traces/kube-B1-* traces/raft-R3-* traces/full-E2-*
 
-.PHONY: hunt test lowest-hypothesis test-slow programs real-programs check docs mutants clean
+.PHONY: hunt test test-slow test-lowest test-newest pins site check-workflows programs \
+  real-programs check docs mutants clean
 
 hunt: $(BASE)  ## Find real bugs, print one counterexample, and test every model (about a minute)
 	@$(BIN)/wavetank hunt --tour
 
-test test-slow: export PYTHONDONTWRITEBYTECODE =  # or every test process compiles the model again
+unexport PYTHONDONTWRITEBYTECODE  # or every test process compiles the model again
+
 test: $(READY)  ## Run the quick tests and the saved traces, on all cores
 	$(BIN)/python -m pytest -n auto --dist worksteal -m "not slow"
 
 test-slow: $(READY)  ## Run the tests marked slow, on all cores
 	$(BIN)/python -m pytest -n auto --dist worksteal -m slow
 
-# The lowest release that pyproject.toml allows, in front of the one in .venv.
-lowest-hypothesis: export PYTHONDONTWRITEBYTECODE =
-lowest-hypothesis: $(READY) $(LOWEST)  ## Run a sample of the machine tests on the lowest Hypothesis
-	PYTHONPATH=$(abspath $(LOWEST)) WAVETANK_EXPECTED_HYPOTHESIS=$(LOWEST_HYPOTHESIS) $(BIN)/python -m pytest -q \
-	  tests/drivers/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py
+test-lowest: $(READY)  ## Run a sample of the tests on the lowest declared dependencies
+	$(call test_sample,$(BIN)/python,lowest-direct)
 
-$(LOWEST): | $(READY)
-	@if command -v uv >/dev/null 2>&1; then installer="uv pip install --python $(BIN)/python"; \
-	else installer="$(BIN)/python -m pip install --disable-pip-version-check"; fi; \
-	$$installer --quiet --target $@ hypothesis==$(LOWEST_HYPOTHESIS) || { rm -rf $@; exit 1; }
+test-newest: $(READY)  ## Run a sample of the tests on the newest Python and dependencies
+	@$(call find_or_install,python$(NEWEST_PYTHON),python=$(NEWEST_PYTHON))
+	$(call test_sample,$(call path_of,python$(NEWEST_PYTHON)),highest)
+
+pins: $(READY)  ## Update requirements-dev.txt; UPGRADE=1 takes the newest versions
+	$(BIN)/uv pip compile --quiet pyproject.toml --extra dev --universal --python-version 3.11 \
+	  --no-annotate --custom-compile-command "make pins" $(if $(UPGRADE),--upgrade) -o $(PINS)
+
+site: $(READY)  ## Build the documentation site in build/site; a warning is an error
+	$(BIN)/mkdocs build --strict
+
+check-workflows:  ## Check the GitHub Actions workflows
+	@$(call find_or_install,actionlint,actionlint)
+	$(call path_of,actionlint) .github/workflows/*.yml examples/ci/github-workflow.yml
 
 programs: $(PROGRAMS)/.ready $(NODE_CLIENT)  ## Install Go, helm, a control plane and the Node client
 
@@ -97,6 +109,21 @@ else \
 fi
 endef
 
+# $(call test_sample,PYTHON,RESOLUTION) runs in a new environment, with wheels only.
+define test_sample
+@$(BIN)/uv venv --quiet --clear --no-python-downloads --python $(1) build/$@
+$(BIN)/uv pip install --python build/$@ --resolution $(2) --only-binary :all: -r pyproject.toml --extra serve
+build/$@/bin/python -m pytest -q -p no:cacheprovider $(SAMPLE)
+endef
+
+# $(call find_or_install,PROGRAM,PACKAGE) installs from conda-forge a program that is not on PATH.
+path_of = "$$(command -v $(1) || echo build/$(1)/bin/$(1))"
+define find_or_install
+[ -x $(call path_of,$(1)) ] || \
+  micromamba create --yes --quiet --prefix "$(abspath build/$(1))" --override-channels --channel conda-forge $(2) || \
+  { echo "Put $(1) or micromamba on PATH"; exit 1; }
+endef
+
 $(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	  { echo "wavetank needs Python 3.11 or later; try: make PYTHON=python3.12 $(MAKECMDGOALS)"; exit 1; }
@@ -108,12 +135,12 @@ $(BIN)/python:
 
 $(BASE): pyproject.toml setup.py | $(BIN)/python
 	@echo "Installing wavetank into $(VENV)"
-	$(call install,.)
+	$(call install,.,--constraint $(PINS))
 	@touch $@
 
-$(READY): pyproject.toml setup.py | $(BIN)/python
+$(READY): pyproject.toml setup.py $(PINS) | $(BIN)/python
 	@echo "Installing wavetank and the development tools into $(VENV) (about a minute)"
-	$(call install,.[dev])
+	$(call install,.[dev],--constraint $(PINS))
 	@touch $(BASE) $@
 
 clean:

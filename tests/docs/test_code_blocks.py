@@ -67,7 +67,7 @@ def run(command: str, project: Path) -> tuple[int, str]:
         command = command.replace("wavetank hunt ", "wavetank hunt --timeout 10m ")
     environment = {
         "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
-        "PYTHONPATH": str(ROOT),
+        "PYTHONPATH": str(project if (project / "wavetank").is_dir() else ROOT),
         "PYTHONUNBUFFERED": "1",
         "PYTHONUTF8": "1",
         "HOME": str(project.parent),
@@ -131,6 +131,17 @@ def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
     problems = [each for block in blocks(page) for each in problems_of(block, project)]
     if problems:
         pytest.fail("\n".join(problems), pytrace=False)
+
+
+@pytest.mark.slow
+def test_the_first_change_works_in_a_copy_of_the_source(tmp_path: Path) -> None:
+    for name in ("wavetank", "model", "invariants"):
+        shutil.copytree(ROOT / name, tmp_path / name)
+    (tmp_path / "tests").mkdir()
+    for path in (ROOT / "pyproject.toml", *ROOT.glob("tests/*.py")):
+        shutil.copy(path, tmp_path / path.relative_to(ROOT))
+    steps = blocks(ROOT / "CONTRIBUTING.md")
+    assert not [each for block in steps for each in problems_of(block, tmp_path)]
 
 
 def wavetank_arguments(line: str) -> Iterator[list[str]]:

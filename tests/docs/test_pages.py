@@ -16,6 +16,7 @@ OTHER_PAGES = [
     for name in (
         "CHANGELOG.md",
         "CONTRIBUTING.md",
+        "UPGRADING.md",
         "benchmarks/README.md",
         "tests/conform/recorded/README.md",
     )

@@ -1,8 +1,5 @@
-"""A sample of what users do with Hypothesis. ``make lowest-hypothesis`` runs it on the lowest."""
+"""A sample of what users do with Hypothesis. ``make test-lowest`` runs it on the lowest."""
 
-import os
-
-import hypothesis
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
@@ -51,11 +48,6 @@ def shop(folder, strategy):
             assert self.state.ready_pods("web"), "web is down"
 
     return Shop
-
-
-@pytest.mark.skipif("WAVETANK_EXPECTED_HYPOTHESIS" not in os.environ, reason="any release will do")
-def test_the_expected_release_is_imported():
-    assert hypothesis.__version__ == os.environ["WAVETANK_EXPECTED_HYPOTHESIS"]
 
 
 def test_a_test_case_is_made_once_and_keeps_the_users_settings():

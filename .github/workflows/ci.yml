@@ -1,0 +1,32 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  ci:
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+          cache: pip
+          cache-dependency-path: requirements-dev.txt
+      - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, helm, actionlint and the newest Python
+      - name: Lint, build the site, and test on the pinned, lowest and newest versions
+        run: .ci/run
+      - uses: actions/upload-artifact@v4
+        with:
+          name: documentation
+          path: build/site

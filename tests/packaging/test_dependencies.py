@@ -1,0 +1,52 @@
+"""The pins agree with pyproject.toml, and commands that use each dependency work.
+
+``make test-lowest`` and ``make test-newest`` run this file on other versions.
+"""
+
+import sys
+import tomllib
+
+import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+from tests.paths import ROOT
+from wavetank.cli import main
+
+
+def test_every_development_dependency_is_pinned_to_an_allowed_version():
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    lines = (ROOT / "requirements-dev.txt").read_text().splitlines()
+    pins = {}
+    for pin in (Requirement(line) for line in lines if not line.startswith("#")):
+        (specifier,) = pin.specifier
+        assert specifier.operator == "==" and pin.url is None
+        pins[pin.name] = specifier.version
+    for each in map(Requirement, project["dependencies"] + project["optional-dependencies"]["dev"]):
+        version = pins.get(canonicalize_name(each.name))
+        assert version and version in each.specifier, "run `make pins`"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command, code, output",
+    [
+        ("completion bash", 0, "_shtab_wavetank"),
+        ("models", 0, "crash_node"),
+        ("prove compare_and_swap", 0, "proved"),
+        ("check examples/broken/no-drain --steps 100 --no-save", 1, "drain"),
+        ("hunt --defect B1 --steps 2000 --no-save", 1, "replicaset_creates_no_surplus_pods"),
+        ("explore --model raft members=1 --no-save", 0, "Search complete"),
+    ],
+)
+def test_a_command_gives_its_verdict(command, code, output, capsys, monkeypatch):
+    monkeypatch.chdir(ROOT)
+    assert main(command.split()) == code
+    assert output in capsys.readouterr().out
+
+
+@pytest.mark.slow
+def test_a_client_is_served(wavetank):
+    client = ROOT / "tests/compat/releases/c07ea808/recordings/client.py"
+    done = wavetank("serve", "--no-save", "--", sys.executable, str(client))
+    assert (done.returncode, done.stdout.split()[:4]) == (0, ["POST", "201", "GET", "200"])
