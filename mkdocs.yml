@@ -9,6 +9,8 @@ theme:
   name: readthedocs
   highlightjs: false # it would load a script from another site
 
+extra_css: [docs/site.css]
+
 markdown_extensions:
   - pymdownx.highlight: {noclasses: true}
   - pymdownx.superfences
