@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Request
 from wavetank.model.cluster.cluster import ControlPlane
@@ -37,7 +38,24 @@ def moved_on(
         obj = event.current.value
         if event.previous is None and obj.kind == Pod.kind and key_of(obj) not in pods:
             pods = (*pods, key_of(obj))
+        elif obj.kind == "Node" and obj.metadata.name in plane.machines:
+            plane = _with_grown_machine(plane, obj)
     return evolve(plane, store=store, pods=pods), tuple(seen)
+
+
+def _with_grown_machine(plane: ControlPlane, node: Node) -> ControlPlane:
+    """Give a machine the resources that its Node has gained, so that its kubelet admits pods.
+
+    The write stands for new hardware or a device plugin. Without those, a real kubelet would set
+    the amounts back (``nodestatus.MachineInfo``).
+    """
+    machine = plane.machines[node.metadata.name]
+    had = machine.node.status.allocatable
+    more = {name: size for name, size in node.status.allocatable.items() if size > had.get(name, 0)}
+    if not more:
+        return plane
+    grown = evolve(machine.node, status=evolve(machine.node.status, allocatable=had.update(more)))
+    return evolve(plane, machines=plane.machines.set(machine.name, evolve(machine, node=grown)))
 
 
 def _seen(

@@ -1,0 +1,28 @@
+"""Clusters in which the unmodified model once violated an invariant."""
+
+from tests.invariants.kube.controllers.planted_faults import ROUND, cluster
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.config import web_deployment
+from wavetank.model.cluster.edit_operations import PatchObject
+from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+
+
+def recovered(config, *script):
+    """Return the state after the script, if all invariants hold in it and in the recovery."""
+    run = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE)))
+    for step in script:
+        run.follow(KUBE.calm(run.world) if step == ROUND else (step,))
+    findings = run.findings or run.settle()
+    assert not [(each.invariant.name, each.evidence) for each in findings]
+    return run.world
+
+
+def test_a_kubelet_admits_pods_into_raised_allocatable_resources():
+    growth = ObjectPatch("Node", "n1", {"status": {"allocatable": {"cpu": "4"}}}, "merge", "status")
+    plane = recovered(
+        cluster(web_deployment(5), patches=(growth,)), PatchObject(0, "n1"), ROUND, ROUND
+    )
+    assert [pod.status.phase for pod in plane.objects("Pod")] == ["Running"] * 5
