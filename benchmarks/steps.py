@@ -1,10 +1,12 @@
 """Steps per second of the random driver for each model, with all invariants and with none.
 
 An action may expand to many small steps, each checked against all invariants. Both are counted.
+The last figure is for a sample of the seed corpus, with the start and recovery of each cluster.
 """
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Iterable, Mapping
 from inspect import signature
 from random import Random
@@ -18,10 +20,14 @@ from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.world import Model
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import shipped_seeds
+from wavetank.support.garbage_collection import GC_THRESHOLD
 from wavetank.worlds import layer_named
 
 STEPS = {"raft": 6_000, "etcd": 3_000, "kube": 2_000, "full": 800}
 SEEDS = 4
+SCENARIOS = 80
 SMALL = SmallSteps()
 
 
@@ -46,6 +52,17 @@ def steps_a_second(
     return done / spent, (SMALL.count - read) / spent
 
 
+def scenario_steps_a_second() -> float:
+    """Return small steps per CPU second over evenly spaced scenarios of the seed corpus."""
+    layer, corpus = layer_named("kube"), shipped_seeds()
+    search = ScenarioSearch(Checker.of(layer, invariants_for(layer)), Random(0))
+    gc.set_threshold(GC_THRESHOLD)  # as in a hunt
+    began, read = process_time(), SMALL.count
+    for scenario in corpus[:: len(corpus) // SCENARIOS]:
+        search.play(scenario)
+    return (SMALL.count - read) / (process_time() - began)
+
+
 def measure() -> Mapping[str, float]:
     """Return the steps per second for each model."""
     figures = {}
@@ -55,6 +72,7 @@ def measure() -> Mapping[str, float]:
         figures[f"{name}, all invariants, actions"] = actions
         figures[f"{name}, all invariants, small steps"] = small
         figures[f"{name}, no invariants, actions"] = steps_a_second(layer, (), steps)[0]
+    figures["kube, seed corpus, small steps"] = scenario_steps_a_second()
     return figures
 
 

@@ -19,7 +19,7 @@ from wavetank.invariants.step_diff import (
     Projection,
     StepDiff,
     canonical_view,
-    depends_on,
+    depending_on_all,
     fields_read,
 )
 from wavetank.invariants.topics import Filtered, passes_filters, predicates_for, topic_getter
@@ -124,13 +124,13 @@ def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
     return tuple(found.values())
 
 
-def _unmet_mask(bits: Mapping[_Predicate, int], fields: Iterable[str]) -> Projection:
+def _unmet_mask(bits: Mapping[_Predicate, int]) -> Projection:
     """Return a view that gives the bits of the predicates that are false of a component."""
 
     def unmet(part: Any) -> int:
         return sum([bit for needs, bit in bits.items() if not needs(part)])
 
-    return depends_on(*fields)(unmet)
+    return depending_on_all(unmet, bits)
 
 
 class Dispatcher:
@@ -188,6 +188,8 @@ class Dispatcher:
         self._indexed_ghosts = {
             g: (g.name, g.fold, self._places[g], self._bits.get(g.name, 0)) for g in self.ghosts
         }
+        self._group = lru_cache(_CACHE_SIZE)(InvariantGroup.of)
+        self._stepwise_ghosts = [g for g in self.ghosts if not g.sees]
         self._delivery = lru_cache(_CACHE_SIZE)(self._make_delivery)
         self._topic_getters: dict[type, Callable[[Any], Hashable]] = {}
         self._topics: dict[Hashable, _Topic] = {}
@@ -218,7 +220,7 @@ class Dispatcher:
                 fields = frozenset(fields_read(reader.needs))
                 bits = gates.setdefault((reader.component, fields), {})
                 self._gates[reader] = bits.setdefault(reader.needs, bit)
-        return [(part, _unmet_mask(bits, fields)) for (part, fields), bits in gates.items()]
+        return [(part, _unmet_mask(bits)) for (part, _), bits in gates.items()]
 
     def unmet(self, views: list[Any]) -> int:
         """Return the mask of the ``needs`` predicates that are false in a state."""
@@ -284,9 +286,9 @@ class Dispatcher:
             found = []
             for place, group in groups.items():
                 due = [inv for inv, needs, by in group if changed & needs == needs or changed & by]
-                due = [inv for inv in due if self._applies(inv, unmet, action)]
+                due = due and [inv for inv in due if self._applies(inv, unmet, action)]
                 if due:
-                    found.append(InvariantGroup.of(place, due))
+                    found.append(self._group(place, tuple(due)))
             return tuple(found)
 
         return turns
@@ -295,7 +297,7 @@ class Dispatcher:
         return not self._gates[inv] & unmet and (not inv.actions or issubclass(action, inv.actions))
 
     def _folded(self, changed: int, unmet: int = 0) -> IndexedGhosts:
-        due = (g for g in self.ghosts if not g.sees and not self._needs[g] & ~changed)
+        due = (g for g in self._stepwise_ghosts if not self._needs[g] & ~changed)
         return self._indexed(due, unmet)
 
     def _due(self, changed: int, unmet: int, action: type) -> _Due:
@@ -318,7 +320,8 @@ class Dispatcher:
         if found is None:
             if len(self._concerned) >= _CACHE_SIZE:
                 self._concerned.clear()
-                self._topics.clear()
+                if len(self._topics) >= _CACHE_SIZE // 2:
+                    self._topics.clear()
             receivers = list(map(self._receivers_of, observed, topics[1:]))
             found = self._concerned[topics] = self._subscribers(receivers, unmet)
         return found

@@ -81,7 +81,7 @@ class InvariantGroup:
     each_transition: tuple[Invariant, ...]
 
     @classmethod
-    def of(cls, place: int, group: list[Invariant]) -> InvariantGroup:
+    def of(cls, place: int, group: Iterable[Invariant]) -> InvariantGroup:
         """Build the group for the view at index ``place``."""
         rows: tuple[list[Invariant], ...] = [], [], [], []
         for inv in group:

@@ -7,7 +7,7 @@ a value that a step does not change remains the same object.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from functools import cache
 from keyword import iskeyword
 from operator import attrgetter, is_
@@ -51,6 +51,12 @@ def canonical_view(view: Projection | None) -> Projection | None:
 @cache
 def _getter_of(paths: tuple[str, ...]) -> Projection:
     return attrgetter(*paths)
+
+
+def depending_on_all(view: P, parts: Iterable[Projection]) -> P:
+    """Declare that a view reads only what ``parts`` read, provided that all of that is known."""
+    read = [fields_read(each) for each in parts]
+    return depends_on(*set().union(*read))(view) if all(read) else view
 
 
 def _selects_whole_fields(view: Projection) -> bool:

@@ -12,7 +12,6 @@ from typing import Any, Protocol
 
 import attrs
 
-from wavetank.drivers.overhead import rare_collections, skip_own_constants
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.fault_filter import fault_names
 from wavetank.invariants.checker import Checker
@@ -143,6 +142,7 @@ def _run_machine(
 ) -> Run[Any] | None:
     from hypothesis import HealthCheck, Phase, Verbosity, seed, settings
 
+    from wavetank.drivers.overhead import rare_collections, skip_own_constants
     from wavetank.stateful.any_model import machine_for, run_machine
     from wavetank.stateful.statistics import forget_totals
 

@@ -6,8 +6,9 @@ chose them. Only this package changes the fields of a run; other code calls its 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
+from itertools import filterfalse
 from typing import Any, Generic, TypeVar
 
 from attrs import fields, frozen
@@ -170,6 +171,11 @@ class Run(Generic[W]):
         """From now on, check only some of the invariants: those of ``checker``."""
         targets = tuple(each for each in self.readings.unreached if each in checker.invariants)
         self.checker, self.readings = checker, evolve(self.readings, unreached=targets)
+
+    def skip_targets(self, is_reached: Callable[[Invariant], object]) -> None:
+        """Stop looking for the coverage targets that other runs have reached."""
+        targets = tuple(filterfalse(is_reached, self.readings.unreached))
+        self.readings = evolve(self.readings, unreached=targets)
 
     def use_checker(self, checker: Checker[W], readings: CheckerState) -> None:
         """From now on, check with ``checker``, whose state is ``readings``."""

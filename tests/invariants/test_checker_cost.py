@@ -1,0 +1,37 @@
+"""A new invariant does not slow down the evaluation of all the others."""
+
+from attrs import evolve
+
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.step_diff import depends_on
+from wavetank.model.chunks import SMALL
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+
+
+def test_the_built_in_ghost_variables_fit_in_one_dict():
+    assert len({ghost.name for each in invariants_for(KUBE) for ghost in each.all_ghosts}) <= SMALL
+
+
+def test_needs_with_declared_fields_is_not_repeated_beside_one_without():
+    declared, undeclared = [], []
+    one, two, *_ = (each for each in invariants_for(KUBE) if each.kind is Kind.ALWAYS)
+    invariants = (
+        evolve(one, needs=depends_on("config", "names", "nodes")(lambda _: declared.append(1))),
+        evolve(two, needs=lambda _: undeclared.append(1)),
+    )
+    run = Run(KUBE, KUBE.config(), Checker.of(KUBE, invariants))
+    run.follow([PassTime()] * 3)
+    assert (len(declared), len(undeclared)) == (1, 4)
+
+
+def test_a_run_keeps_looking_for_the_targets_that_no_other_has_reached():
+    config, checker = KUBE.config(), Checker.of(KUBE, invariants_for(KUBE))
+    run = Run(KUBE, config, checker)
+    first, second, *others = run.readings.unreached
+    run.skip_targets({first: True, second: False}.get)
+    assert run.readings.unreached == (second, *others)
+    assert first in Run(KUBE, config, checker).readings.unreached
