@@ -4,7 +4,7 @@
 
 `wavetank install-kubernetes VERSION --into DIR/VERSION` installs a release. A bug is shown if its
 invariant is violated in at least 3 of 5 plays on the old release, and all 5 pass on the fixed one.
-`real_trials.py DIR/VERSION story seed:N` prints the requests. The exit status is 1 unless every
+`real_trials.py DIR/VERSION story seed:ID` prints the requests. The exit status is 1 unless every
 bug is shown. This is not a blind test: the seeds were written with the catalogued bugs known.
 
 Three more catalogued bugs were tried. 1.24.3 already has the fix of U110294. No invariant shows
@@ -24,8 +24,8 @@ from wavetank.real.component import CannotJudge
 from wavetank.real.findings import Judge
 from wavetank.real.invariants import real_checker
 from wavetank.real.releases import find_release
-from wavetank.real.trials import Trial, subject_of, trial_of
-from wavetank.scenarios.seed_corpus import shipped_seeds
+from wavetank.real.trials import Trial, trial_of
+from wavetank.scenarios.seed_corpus import seed_with_id
 from wavetank.support.errors import BadInput
 from wavetank.worlds import model_named
 
@@ -38,56 +38,45 @@ PASSED, UNDECIDED = "passed", "undecided"
 class Case(NamedTuple):
     """A bug, by its upstream pull request, and the ``invariant`` that shows its harm.
 
-    The seed is the first one of the ``subject`` whose script has the ``phrase``. Its number would
-    change whenever the corpus is ranked again.
+    ``seed`` is the id of the seed, which stays the same when the corpus is ranked again.
     """
 
     bug: str
     old: str
     fixed: str
     invariant: str
-    subject: str
-    phrase: str
-
-    @property
-    def seed(self) -> int:
-        """The seed's place in the corpus."""
-        return next(
-            number
-            for number, seed in enumerate(shipped_seeds())
-            if subject_of(seed) == self.subject and self.phrase in "; ".join(seed.script)
-        )
+    seed: str
 
 
 # fmt: off
 CASES = (
     # These seeds were in the corpus before it was played on old releases.
     Case("113856", "1.25.3", "1.29.4", "component_does_not_crash_or_hang",  # not in the catalogue
-         "job_failure_policy", "settle; wait 3; patch_object suspend=true"),
+         "sec020a5979"),
     Case("U115056", "1.25.3", "1.29.4", "podgc_marks_no_finished_pod_as_disrupted",
-         "pod_garbage_collection", "switch_off n1; wait 3; at pod-garbage-collector:Get:Node"),
+         "s7bb6030f26"),
     Case("U119317", "1.25.3", "1.29.4", "daemonset_creates_one_pod_per_eligible_node",
-         "daemon_set_nodes", "taint_node n1; taint_node n2; hold become_ready"),
+         "sda7e89cec6"),
     Case("U122499", "1.30.3", "1.31.4", "statefulset_does_not_own_claims_of_other_controllers",
-         "stateful_set_claims", "patch_object 4 data-web-1; settle; roll_out web:2"),
+         "s95eb883bb8"),
     Case("U130035", "1.32.2", "1.34.3", "namespace_deletion_removes_pods_first",
-         "namespace_deletion", "timer 1; patch_object 1 shop/p; timer 1"),
+         "s60e6fb4b15"),
     # These seeds were written for the bug.
     Case("U109058", "1.24.3", "1.29.4", COMPARISON,
-         "autoscaler_behavior", "delete_object HorizontalPodAutoscaler"),
+         "s5e37c3a2ae"),
     Case("U109694", "1.24.3", "1.29.4", "workload_status_converges",
-         "stateful_set_adoption", "settle; wait 1; scale web 3; settle"),
+         "sb2b84b1080"),
     Case("U110721", "1.24.3", "1.25.3", "mounted_volume_is_attached_and_in_use",
-         "volume_failover", "hold kubelet-n1/Pod*; delete_pod p1 True"),
+         "s19661555d5"),
     Case("U122025", "1.30.3", "1.31.4", COMPARISON,
-         "cron_job_history", "at cronjob-controller:UpdateStatus:CronJob; delete_matching"),
+         "sf580afacd1"),
     Case("U123233", "1.30.3", "1.31.4", "daemonset_respects_max_unavailable",
-         "daemon_set", "hold become_ready; roll_out web:bad; settle; roll_out web:2"),
+         "s3312416b7c"),
     Case("U132121", "1.32.2", "1.34.3", "workload_status_converges",
-         "replica_set", "become_ready @0; settle; wait 1; release; settle; wait 4"),
+         "s41f9736dbf"),
     # An older seed shows this only if the collector happens to take one of two dependents first.
     Case("U132632", "1.32.2", "1.34.3", "gc_never_deletes_object_with_live_owner",
-         "owner_graph", "at config-garbage-collector:Delete:*; patch_object 4 default/b; settle"),
+         "sef32ce64ca"),
 )
 # fmt: on
 
@@ -118,7 +107,7 @@ def main() -> int:
     release = cache(lambda version: find_release(options.folder / version))
     checker, shown = real_checker(KUBE), 0
     for case in cases:
-        trial = trial_of(KUBE, shipped_seeds()[case.seed])
+        trial = trial_of(KUBE, seed_with_id(case.seed))
         assert trial is not None
         reference = (release(case.fixed),) if case.invariant == COMPARISON else ()
         line, counts = f"{case.bug:8} seed:{case.seed:<5}", []

@@ -26,19 +26,21 @@ from wavetank.real.invariants import known_bug_of, real_checker
 from wavetank.real.releases import find_release
 from wavetank.real.run import RealRun
 from wavetank.real.trials import Trial, new_trial, play, subject_of, trial_of
-from wavetank.scenarios.seed_corpus import real_seeds, shipped_seeds
+from wavetank.scenarios.seed_corpus import real_seeds, seed_with_id, shipped_seeds
 from wavetank.worlds import model_named
 
 KUBE = model_named("kube")
 
 
 def trial_named(name: str) -> Trial | None:
-    """Return the trial `seed:NUMBER` or `new:SEED[:SUBJECT]`, or one that is given as JSON."""
+    """Return the trial `seed:NUMBER`, `seed:ID` or `new:SEED[:SUBJECT]`, or one given as JSON."""
     if name.startswith("{"):
         return Trial.from_json(name)
     source, number, *subjects = name.split(":")
     if source == "seed":
-        return trial_of(KUBE, real_seeds()[int(number)])
+        return trial_of(
+            KUBE, real_seeds()[int(number)] if number.isdecimal() else seed_with_id(number)
+        )
     parents = [each for each in real_seeds() if subject_of(each) in subjects]
     return new_trial(KUBE, Random(int(number)), parents or shipped_seeds())
 

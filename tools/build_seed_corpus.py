@@ -1,150 +1,319 @@
-"""Rebuilds the shipped seed corpus: ``python tools/build_seed_corpus.py [CPU_SECONDS] [SEED]``.
+"""Rebuilds the shipped seed corpus, in these stages.
 
-It plays the present seeds and the converted conformance scenarios on the unmodified model, and
-searches for that many seconds for scenarios that reach further conditions. New scenarios are
-minimized. All are then ranked by the conditions that they add per step, and those that add none are
-dropped, unless they are marked ``written``.
+measure  Play each seed on the unmodified model, and record its features and its cost.
+convert  Add the conformance scenarios that reach further conditions.
+search   Search for further conditions, and minimize the scenarios that reach them.
+pin      For each catalogued upstream bug, find a seed that detects it.
+grow     Add variations and branches to the best seeds.
+check    Play the chosen seeds with all invariants, and the pinned ones with their bugs.
+write    Rank the seeds, and write both tiers.
 
-A violation on the unmodified model is printed, left out, and makes the exit code 1. Ctrl-C ends the
-search early and keeps its results.
+Results go to a journal at once, so the same command resumes an interrupted build. Delete it
+after changing the model. Processes with different --part share a journal and divide the work. A
+violation on the unmodified model is printed, left out, and makes the exit code 1.
 """
 
 from __future__ import annotations
 
-import heapq
+import argparse
+import pickle
+import sqlite3
 import sys
 import time
-from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import cached_property
+from pathlib import Path
 from random import Random
+from typing import Any, TypeVar
+from zlib import crc32
 
-from attrs import evolve, frozen
+from attrs import evolve
 from conformance_seeds import conformance_scenarios
+from seed_features import SORT_MASK, Recorder, Sort, feature
+from seed_growth import Grower
+from seed_ranking import Entry, best_within, rank, times_reached
 
-from wavetank.conditions.recording import Probes, record_conditions
+from wavetank.conditions.goals import Goal
+from wavetank.conditions.recording import KUBERNETES_PACKAGES, record_conditions
+from wavetank.defects.bank import all_defects, put_back
+from wavetank.defects.defect import Defect
+from wavetank.drivers.overhead import rare_collections
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.step_failures import small_steps_checked
 from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import SEEDS_FOLDER, Scenario, format_scenarios, shipped_seeds
+from wavetank.scenarios.seed_corpus import (
+    SECOND_TIER,
+    SEEDS_FOLDER,
+    Scenario,
+    format_scenarios,
+    shipped_seeds,
+)
 from wavetank.traces.trace_file import replace_file
 
-WORTH_BY_TIMES_COVERED = (1.0, 0.3, 0.1)
-"""The value of reaching a condition that the seeds before have reached so many times. A bug shows
-in only some of the runs that reach it.
-"""
+T = TypeVar("T")
 
-START_COST = 60
-"""The cost of building a cluster, in small steps."""
+STAGES = ("measure", "convert", "search", "pin", "grow", "check", "write")
 
+FIRST_TIER_COST = 100_000
+"""The small steps that a default hunt has time for."""
 
-@frozen(eq=False)
-class Entry:
-    """A scenario, the conditions and injected faults that it reaches, and its small steps."""
+TRUNK_SHARE = 0.85
+"""The fraction of that cost up to which seeds are grown. Branches displace the others."""
 
-    scenario: Scenario
-    features: frozenset[Hashable]
-    cost: int
+MAX_PIN_ATTEMPTS = 30
+
+PACKAGES = tuple(each for each in KUBERNETES_PACKAGES if each != "wavetank.model.cluster")
+"""The code that models Kubernetes, without the simulator around it."""
 
 
-class Builder:
-    """Measures scenarios, and counts the violations among them."""
+class Journal:
+    """The results of each stage, by key."""
 
-    def __init__(self, probes: Probes, seed: int) -> None:
-        invariants = [i for i in invariants_for(KUBE, "") if i.kind is not Kind.SOMETIMES]
-        self.probes, self.violations = probes, 0
-        self.search = ScenarioSearch(Checker.of(KUBE, invariants), Random(seed), probes.take)
-        self.unchecked = ScenarioSearch(Checker.of(KUBE, ()), Random(seed), probes.take)
+    def __init__(self, path: Path) -> None:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        self._db = sqlite3.connect(path, timeout=120, isolation_level=None)
+        self._db.execute("pragma synchronous = off")
+        self._db.execute(
+            "create table if not exists results (stage, key, value, unique (stage, key))"
+        )
 
-    def holds(self, outcome: Outcome) -> bool:
-        for finding in outcome.run.findings[:1]:
-            self.violations += 1
-            print(f"{finding.invariant.name} is violated by {outcome.scenario.to_json()}")
-        return not outcome.run.findings
+    def put(self, stage: str, key: str, value: object) -> None:
+        self._db.execute("replace into results values (?, ?, ?)", (stage, key, pickle.dumps(value)))
 
-    def measure(self, scenarios: Iterable[Scenario]) -> Iterator[Entry]:
-        for scenario in scenarios:
-            self.probes.clear_caches()
-            before = small_steps_checked()
-            outcome = self.search.play(scenario)
-            if outcome is not None and self.holds(outcome):
-                measured = evolve(scenario, steps=outcome.scenario.steps)
-                yield Entry(measured, outcome.features, small_steps_checked() - before + START_COST)
+    def __getitem__(self, stage: str) -> dict[str, Any]:
+        rows = self._db.execute("select key, value from results where stage = ?", (stage,))
+        return {key: pickle.loads(value) for key, value in sorted(rows)}
 
-    def with_new_conditions(self, scenarios: Iterable[Scenario]) -> Iterator[Scenario]:
-        """Yield the scenarios that reach further conditions, minimized."""
-        self.unchecked.seen |= self.search.seen
-        for scenario in scenarios:
-            known = frozenset(self.unchecked.seen)
-            outcome = self.unchecked.play(scenario)
-            if outcome is not None and outcome.new:
-                yield self.minimize(outcome)
-                self.unchecked.seen = set(known | outcome.features)
 
-    def explore(self, seconds: float) -> list[Outcome]:
-        found, until = [], time.process_time() + seconds
-        with suppress(KeyboardInterrupt):
-            for number, outcome in enumerate(self.search.explore(), 1):
-                if self.holds(outcome) and outcome.new:
-                    found.append(evolve(outcome, run=None))
-                if number % 500 == 0:
-                    print(f"{number:,} scenarios, {len(found)} with new conditions", flush=True)
-                if time.process_time() >= until:
+class Build:
+    """The stages, for the options of the command line."""
+
+    def __init__(self, options: argparse.Namespace) -> None:
+        self.options, self.journal, self.violations = options, Journal(options.journal), 0
+        self.seeds = {e.id: evolve(e, vary={}, branches=()) for e in shipped_seeds()}
+        self.defects = {each.id: each for each in all_defects() if each.is_benchmark}
+
+    def measure(self) -> None:
+        known = self.journal["measure"]
+        with self._grower() as grower:
+            for seed in self._own([e for e in self.seeds.values() if e.id not in known]):
+                self.journal.put("measure", seed.id, grower.measure(seed))
+
+    def convert(self) -> None:
+        known = self.journal["convert"]
+        with self._grower() as grower:
+            grower.times = times_reached(self._plain())
+            for seed in self._own([e for e in conformance_scenarios() if e.id not in known]):
+                entry = grower.measure(seed)
+                self._add(entry and grower.minimized(entry))
+                self.journal.put("convert", seed.id, True)
+
+    def search(self) -> None:
+        key = f"{self.options.seed} {self.options.part}"
+        spent, began = self.journal["search"].get(key, 0), time.process_time()
+        with self._grower(int(spent)) as grower:
+            grower.times = times_reached(self._grown())
+            for entry in _with_progress(grower.discover(self.seeds.values())):
+                self._add(entry)
+                self.journal.put("search", key, seconds := spent + time.process_time() - began)
+                if seconds >= self.options.seconds:
+                    return
+
+    def pin(self) -> None:
+        entries, known = self._plain(), self.journal["pin"]
+        with record_conditions(thorough=True, packages=PACKAGES) as probes:
+            goals = dict(zip(Recorder(probes).conditions, probes.goals, strict=True))
+        times = times_reached(entries)
+        for name in self._own([each for each in self.defects if each not in known]):
+            defect = self.defects[name]
+            near = {e: w / times[e] for e, w in _nearness(defect, goals) if times[e]}
+            scores = {e: sum(near[f] for f in near.keys() & e.features) / e.cost for e in entries}
+            likely = sorted(entries, key=lambda each: -scores[each])[:MAX_PIN_ATTEMPTS]
+            seed = self._detecting(defect, (each.seed for each in likely))
+            self.journal.put("pin", name, seed and seed.id)
+            print(f"{name}: {seed.id if seed else 'no seed found'}", flush=True)
+
+    def grow(self) -> None:
+        hosts, price = best_within(self._plain(), TRUNK_SHARE * self.options.cost)
+        grown, by_seed = self.journal["grow"], {each.seed: each for each in hosts}
+        with self._grower(len(grown)) as grower:
+            grower.times = times_reached(e for h in hosts for e in grown.get(h.seed.id, [h]))
+            grower.price = price
+            for seed in self._own([each for each in by_seed if each.id not in grown]):
+                family, others = grower.grow(by_seed[seed], varies=not seed.is_pinned)
+                self.journal.put("grow", seed.id, family)
+                for each in others:
+                    self._add(each)
+
+    def check(self) -> None:
+        self._check(self._own([each for tier in self._tiers() for each in tier]))
+
+    def write(self) -> None:
+        if self.seeds.keys() - self.journal["measure"].keys():
+            sys.exit("some seeds are not measured and would be lost; run the stage `measure` first")
+        first, second = self._tiers()
+        while not self._check(_with_progress((*first, *second))):
+            first, second = self._tiers()
+        replace_file(SECOND_TIER, format_scenarios(second))
+        replace_file(SEEDS_FOLDER / "kube.jsonl", format_scenarios(first))
+        for path in {*SEEDS_FOLDER.glob("*.jsonl")} - {SECOND_TIER, SEEDS_FOLDER / "kube.jsonl"}:
+            path.unlink()  # its seeds are now in the tiers
+        branches = sum(len(each.branches) for each in first)
+        print(f"{len(first)} seeds with {branches} branches, and {len(second)} extended seeds")
+
+    @contextmanager
+    def _grower(self, resumed_at: int = 0) -> Iterator[Grower]:
+        seed = crc32(f"{self.options.seed} {self.options.part} {resumed_at}".encode())
+        with record_conditions(thorough=True, packages=PACKAGES) as probes:
+            yield Grower(probes, seed, self._report)
+
+    def _own(self, items: Sequence[T]) -> Iterator[T]:
+        """Yield this process's share. The seeds of one subject stay together."""
+        part, parts = self.options.part
+        keys = (e.recipe.get("subject", e.id) if isinstance(e, Scenario) else e for e in items)
+        shares = (crc32(str(key).encode()) % parts for key in keys)
+        return _with_progress(e for e, share in zip(items, shares, strict=True) if share == part)
+
+    def _report(self, outcome: Outcome) -> None:
+        self.violations += 1
+        name = outcome.run.findings[0].invariant.name
+        print(f"{name} is violated by {outcome.scenario.to_json()}", flush=True)
+
+    def _add(self, entry: Entry | None) -> None:
+        if entry:
+            self.journal.put("measure", entry.seed.id, entry)
+
+    def _plain(self) -> list[Entry]:
+        """Return the measured seeds that hold, with the features that only stand for themselves."""
+        pinned, holds, entries = {*self.journal["pin"].values()}, self.journal["check"], []
+        for key, entry in self.journal["measure"].items():
+            if entry and holds.get(key, True):
+                seed = self.seeds.get(key, entry.seed)
+                marks = {
+                    Sort.WRITTEN: seed.is_written,
+                    Sort.PINNED: seed.is_pinned or key in pinned,
+                }
+                entry.features.extend(feature(sort, key) for sort, has in marks.items() if has)
+                entries.append(evolve(entry, seed=seed))
+        return entries
+
+    def _grown(self) -> list[Entry]:
+        """Return the same, with the variations and branches that hold."""
+        grown, holds, entries = self.journal["grow"], self.journal["check"], []
+        for plain in self._plain():
+            trunk, *branches = grown.get(plain.seed.id, [plain])
+            seed = evolve(plain.seed, vary=trunk.seed.vary)
+            whole = evolve(seed, branches=tuple(each.branch for each in branches))
+            verdict, *verdicts = (holds.get(each.id, True) for each in whole.expanded())
+            if trunk is plain or not verdict:
+                entries.append(plain)
+                continue
+            trunk.features.extend(e for e in plain.features if e & SORT_MASK >= Sort.WRITTEN)
+            kept = (each for each, is_kept in zip(branches, verdicts, strict=True) if is_kept)
+            entries += (evolve(each, seed=seed) for each in (trunk, *kept))
+        return entries
+
+    def _tiers(self) -> tuple[list[Scenario], list[Scenario]]:
+        """Rank the seeds. The second tier has those that are written, or add a condition."""
+        first: dict[Scenario, list[Entry]] = {}
+        second, reached, cost = [], set[int](), 0
+        for entry, _ in rank(self._grown()):
+            new = {e for e in set(entry.features) - reached if e & SORT_MASK <= Sort.SUPPORT}
+            if (cost := cost + entry.cost) <= self.options.cost:
+                first.setdefault(entry.seed, []).append(entry)
+            elif not entry.branch and (entry.seed.is_written or new):
+                second.append(evolve(entry.seed, steps=entry.steps))
+            else:
+                continue
+            reached.update(entry.features)
+        return [each.seed for each, _ in rank([*map(_joined, first.values())])], second
+
+    @cached_property
+    def _checked(self) -> ScenarioSearch:
+        invariants = [each for each in invariants_for(KUBE, "") if each.kind is not Kind.SOMETIMES]
+        return ScenarioSearch(Checker.of(KUBE, invariants), Random(0))
+
+    def _detecting(self, defect: Defect, seeds: Iterable[Scenario]) -> Scenario | None:
+        with put_back(defect):
+            return next((e for e in seeds if (o := self._checked.play(e)) and o.run.findings), None)
+
+    def _check(self, seeds: Iterable[Scenario]) -> bool:
+        """Record which scenarios hold and still detect their bugs. Return whether all do."""
+        known, pins, is_clean = self.journal["check"], self.journal["pin"], True
+        for seed in seeds:
+            scenarios = list(seed.expanded())
+            if all(each.id in known for each in scenarios):
+                continue
+            bugs = [bug for name, bug in self.defects.items() if pins.get(name) == seed.id]
+            holds = not seed.vary or all(self._detecting(bug, scenarios[:1]) for bug in bugs)
+            for scenario in scenarios:
+                outcome = self._checked.play(scenario)
+                if outcome and outcome.run.findings:
+                    self._report(outcome)
+                verdict = holds and outcome is not None and not outcome.run.findings
+                self.journal.put("check", scenario.id, verdict)
+                is_clean &= verdict
+                if not verdict and scenario.trunk is None:
                     break
-        return found
-
-    def minimize(self, outcome: Outcome) -> Scenario:
-        """Remove the pairs of commands that the scenario's new conditions do not need."""
-        best = outcome.scenario
-        for at in range(len(best.script) - 2, -1, -2):
-            shorter = evolve(best, script=best.script[:at] + best.script[at + 2 :])
-            played = self.unchecked.play(shorter)
-            if played is not None and outcome.new <= played.features:
-                best = shorter
-        return best
+        return is_clean
 
 
-def rank(entries: list[Entry]) -> list[Entry]:
-    """Order the entries greedily by value per step, dropping generated ones that add nothing."""
-    covered: Counter[Hashable] = Counter()
-    worth = dict(enumerate(WORTH_BY_TIMES_COVERED))
-
-    def priority(entry: Entry) -> float:
-        return -sum(worth.get(covered[each], 0) for each in entry.features) / entry.cost
-
-    heap = [(priority(entry), number) for number, entry in enumerate(entries)]
-    heapq.heapify(heap)
-    ranked = []
-    while heap:
-        _, number = heapq.heappop(heap)
-        entry = entries[number]
-        current = priority(entry), number  # priorities only rise, so most need no update
-        if heap and current > heap[0]:
-            heapq.heappush(heap, current)
-        elif entry.scenario.is_written or not all(map(covered.get, entry.features)):
-            covered.update(entry.features)
-            ranked.append(entry)
-    return ranked
+def _joined(family: list[Entry]) -> Entry:
+    """Return one entry for a trunk and its branches."""
+    steps, branches = sum(e.steps for e in family), tuple(e.branch for e in family if e.branch)
+    seed = evolve(family[0].seed, steps=steps, branches=branches)
+    return Entry(seed, times_reached(family).keys(), sum(e.cost for e in family), steps)
 
 
-def main(seconds: float = 0, seed: float = 0) -> int:
-    with record_conditions(thorough=True) as probes:
-        builder = Builder(probes, int(seed))
-        entries = list(builder.measure(shipped_seeds()))
-        print(f"{len(entries)} seeds reach {len(probes.reached()):,} conditions", flush=True)
-        entries += builder.measure(builder.with_new_conditions(conformance_scenarios()))
-        entries += builder.measure(map(builder.minimize, builder.explore(seconds)))
-        ranked = rank(entries)
-        steps = sum(each.cost - START_COST for each in ranked)
-        print(f"{len(ranked)} seeds, {steps:,} small steps, {len(probes.reached()):,} conditions")
-    replace_file(SEEDS_FOLDER / "kube.jsonl", format_scenarios(each.scenario for each in ranked))
-    return 1 if builder.violations else 0
+def _nearness(defect: Defect, goals: dict[int, Goal]) -> Iterator[tuple[int, float]]:
+    """Yield the features of the files that a bug changes, weighting its functions the most."""
+    places = {
+        (each.module.removeprefix("wavetank.").replace(".", "/") + ".py", each.function)
+        for each in (*defect.edits, *defect.replaces)
+    }
+    for number, goal in goals.items():
+        if functions := tuple(function for file, function in places if file == goal.file):
+            for each in number, number | Sort.WAKES:
+                yield each, 1 if goal.function.startswith(functions) else 0.05
+
+
+def _with_progress(items: Iterable[T]) -> Iterator[T]:
+    for number, item in enumerate(items, 1):
+        yield item
+        if number % 100 == 0:
+            print(f"  {number:,} done, at {time.process_time():.0f} CPU-seconds", flush=True)
+
+
+def parse_options(words: Sequence[str] | None = None) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    add = parser.add_argument
+    add("seconds", nargs="?", type=int, default=0, help="CPU-seconds of the search")
+    add("seed", nargs="?", type=int, default=0, help="the random seed")
+    add("--stages", nargs="+", choices=STAGES, default=STAGES)
+    add("--part", nargs=2, type=int, default=[0, 1], metavar=("I", "N"), help="do share I of N")
+    add("--cost", type=int, default=FIRST_TIER_COST, help="small steps of the first tier")
+    add("--journal", type=Path, default=Path("build/seed_corpus.sqlite"))
+    options = parser.parse_args(words)
+    if not 0 <= options.part[0] < options.part[1]:
+        parser.error("--part I N: expected I from 0 to N - 1")
+    return options
+
+
+def main(build: Build) -> int:
+    with rare_collections():
+        for stage in build.options.stages:
+            print(stage, flush=True)
+            getattr(build, stage)()
+    return 1 if build.violations else 0
 
 
 if __name__ == "__main__":
-    if len(sys.argv) > 3 or not all(map(str.isdecimal, sys.argv[1:])):
-        sys.exit(__doc__)
-    sys.exit(main(*map(float, sys.argv[1:])))
+    try:
+        sys.exit(main(Build(parse_options())))
+    except KeyboardInterrupt:
+        sys.exit("interrupted; the same command resumes")

@@ -7,7 +7,7 @@ import pytest
 from benchmarks.old_releases import CASES, KUBE, PASSED, UNDECIDED, is_shown
 from wavetank.real.invariants import real_checker
 from wavetank.real.trials import trial_of
-from wavetank.scenarios.seed_corpus import shipped_seeds
+from wavetank.scenarios.seed_corpus import seed_with_id
 
 
 @pytest.mark.slow
@@ -15,7 +15,7 @@ def test_each_case_names_a_seed_and_an_invariant_for_real_components():
     names = {each.name for each in real_checker(KUBE).invariants}
     for case in CASES:
         assert case.invariant in names
-        assert trial_of(KUBE, shipped_seeds()[case.seed]) is not None
+        assert trial_of(KUBE, seed_with_id(case.seed)) is not None
 
 
 @pytest.mark.parametrize(

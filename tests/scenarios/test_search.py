@@ -48,7 +48,7 @@ def test_the_tasks_of_a_parallel_hunt_share_out_all_seeds():
 @pytest.mark.parametrize("part", range(16))
 def test_the_shipped_seeds_hold_on_the_unmodified_model(part):
     search = ScenarioSearch(CHECKER, Random(0))
-    for seed in shipped_seeds()[part::16]:
+    for seed in (each for whole in shipped_seeds()[part::16] for each in whole.expanded()):
         outcome = search.play(seed)
         assert outcome is not None, search.rejected
         assert not outcome.run.findings, seed.to_json()

@@ -438,8 +438,13 @@ def report_hunt(
     """Print a hunt's result, save its traces and return the exit code."""
     kept = save_traces(result.traces, folder)
     harms = _search_for_harms(result, folder, shows_harm)
+    combinations, table = _combinations(result) if coverage is not None else ([], [])
     if as_json:
-        more = {} if coverage is None else {"coverage": asdict(coverage)}
+        more = (
+            {}
+            if coverage is None
+            else {"coverage": asdict(coverage) | {"combinations": combinations}}
+        )
         print(json.dumps(_to_json(result, kept, harms) | more, indent=2))
     else:
         for cause, path, harm in zip(result.causes, kept.paths, harms, strict=True):
@@ -451,6 +456,8 @@ def report_hunt(
             if harm is not None:
                 print_harm(harm)
         for line in (*_format_no_findings(result), *format_incomplete_shrinks(result)):
+            print_line(line)
+        for line in table:
             print_line(line)
         if coverage is not None:
             _print_coverage(coverage)
@@ -472,6 +479,16 @@ def _search_for_harms(
         return [None] * len(result.traces)
     with status("searching for a violated guarantee"):
         return [harm and harm.saved_in(folder) for harm in map(search_for_harm, result.traces)]
+
+
+def _combinations(result: HuntResult) -> tuple[list[dict[str, Any]], list[str]]:
+    """Return the coverage of combinations, as JSON data and as the lines of a table."""
+    if result.scenarios is None:
+        return [], []
+    from wavetank.scenarios.combination_report import combination_report, format_combinations
+
+    rows = combination_report(result.scenarios.combinations)
+    return [asdict(row) for row in rows], format_combinations(rows)
 
 
 def _print_coverage(coverage: ConditionReport) -> None:

@@ -53,9 +53,9 @@ class Probes:
         self._log = log
         self._taken: set[int] = set()
 
-    def take(self) -> frozenset[int]:
-        """Return the numbers of the goals reached since the last call."""
-        goals = self._log.drain()
+    def take(self, among: set[int] | None = None) -> frozenset[int]:
+        """Return the goals, by number, reached since the last call, or those ``among`` some."""
+        goals = self._log.drain(among)
         self._taken |= goals
         return goals
 

@@ -23,12 +23,11 @@ class HitLog:
         self.unsized: set[int] = set()
         self.speculating = False
 
-    def drain(self) -> frozenset[int]:
-        """Return the pending goals, and re-arm their probes."""
-        goals = frozenset(self.pending)
-        for seen, index in self.pending.values():
+    def drain(self, among: set[int] | None = None) -> frozenset[int]:
+        """Return the pending goals, or only those ``among`` some, and re-arm their probes."""
+        goals = frozenset(self.pending if among is None else among.intersection(self.pending))
+        for seen, index in map(self.pending.pop, goals):
             seen[index] = False
-        self.pending.clear()
         return goals
 
 

@@ -1,10 +1,13 @@
-"""Condition coverage of a hunt: what is recorded for each model, and the report on it."""
+"""Coverage of a hunt: what is recorded for each model, and the report on it."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from contextlib import AbstractContextManager
+from operator import add
 from typing import TYPE_CHECKING, Any
+
+from attrs import field
 
 from wavetank.model.values import frozen
 from wavetank.model.world import Model
@@ -35,6 +38,35 @@ class ReachedConditions:
         reached = frozenset[int]().union(*(part.reached for part in known))
         inapplicable = frozenset[int]().union(*(part.inapplicable for part in known))
         return cls(reached, inapplicable) if known else None
+
+
+@frozen
+class ScenarioCoverage:
+    """What the scenarios of a hunt covered.
+
+    - ``played``, ``seeds``: for each tier, the seeds played with all their branches, and all seeds.
+    - ``skipped``: the seeds whose cluster the hunt's options exclude.
+    - ``new``: the number of scenarios that the hunt generated.
+    - ``combinations``: those of features, disturbances and phases that were reached.
+    """
+
+    played: tuple[int, ...]
+    seeds: tuple[int, ...]
+    skipped: int
+    new: int
+    combinations: frozenset[tuple[str, ...]] = field(repr=False)
+
+    def merged(self, other: ScenarioCoverage | None) -> ScenarioCoverage:
+        """Return what two tasks covered together."""
+        if other is None:
+            return self
+        return ScenarioCoverage(
+            tuple(map(add, self.played, other.played)),
+            self.seeds,
+            self.skipped + other.skipped,
+            self.new + other.new,
+            self.combinations | other.combinations,
+        )
 
 
 def record_coverage(layer: Model[Any]) -> AbstractContextManager[Probes]:

@@ -30,7 +30,7 @@ from wavetank.drivers.walks import MultiConfigWalk, strategy_mix_of
 from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, group_by_cause
-from wavetank.hunts.coverage import ReachedConditions, record_coverage
+from wavetank.hunts.coverage import ReachedConditions, ScenarioCoverage, record_coverage
 from wavetank.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioTurns
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
@@ -136,6 +136,7 @@ class HuntResult:
     - ``refinement``: the steps and runs that refinement checks covered, and those they did not.
     - ``is_applicable``: whether some invariant applied to the configuration of some run.
     - ``timelines``: what the systematic search covered, if the hunt had one.
+    - ``scenarios``: the seeds and combinations that it played, if it searched scenarios.
     """
 
     layer: str = field(alias="model")
@@ -162,6 +163,7 @@ class HuntResult:
     conditions: ReachedConditions | None = None
     is_applicable: bool = True
     timelines: TimelineCoverage | None = None
+    scenarios: ScenarioCoverage | None = None
 
     @property
     def why_untested(self) -> str:
@@ -364,6 +366,7 @@ class _Hunt:
             conditions=None if self.probes is None else ReachedConditions.of(self.probes),
             is_applicable=self.is_applicable,
             timelines=None if ground.timelines is None else ground.timelines.coverage(),
+            scenarios=None if self.scenarios is None else self.scenarios.coverage(),
         )
 
     def _runs(
@@ -398,12 +401,14 @@ class _Hunt:
             self.count(run)
             self._tick_off(run)
             yield run
-            owed += (self.steps - before) * plan.walk_share / (1 - plan.walk_share)
+            share = self.scenarios.walk_share
+            owed += (self.steps - before) * share / (1 - share)
             while owed > 0:
                 before = self.steps
                 yield next(walk_runs)
                 owed -= max(self.steps - before, 1)
-        yield from walk_runs
+        if not plan.ends_with_seeds:
+            yield from walk_runs
 
     def _timelines(
         self, search: TimelineRuns, checker: Checker[Any], config: Any, walks: Iterator[Run[Any]]

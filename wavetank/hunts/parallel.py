@@ -23,9 +23,10 @@ from attrs import evolve, field, frozen
 from wavetank.drivers import corpus
 from wavetank.drivers.corpus import Corpus
 from wavetank.extensions import load_extensions
+from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, group_by_cause
-from wavetank.hunts.coverage import ReachedConditions
+from wavetank.hunts.coverage import ReachedConditions, ScenarioCoverage
 from wavetank.hunts.hunt import OPENING_WALK_STEPS, HuntProgress, HuntResult
 from wavetank.hunts.request import HuntRequest
 from wavetank.traces.trace_file import dump_trace, load_trace
@@ -66,6 +67,8 @@ class HuntTask:
     - ``but``: invariants that are no longer checked.
     - ``ways``: the corpus.
     - ``until``: the hunt's deadline, in seconds since the epoch.
+    - ``scenarios``: what the scenarios of earlier rounds covered.
+    - ``ends_with_seeds``: it plays its share of the seeds, however many steps they take.
     """
 
     number: int
@@ -75,6 +78,8 @@ class HuntTask:
     but: tuple[str, ...] = ()
     ways: Corpus = field(factory=dict)
     until: float | None = None
+    scenarios: ScenarioCoverage | None = None
+    ends_with_seeds: bool = False
 
     def run(self, on_progress: Callable[[HuntProgress], None]) -> TaskResult:
         """Run the task in the current process."""
@@ -169,7 +174,12 @@ def _run_request(
     budget, seed = Budget.parse(task.words["budget"]), task.words["seed"]
     order = evolve(order, budget=budget, seed=seed, but=task.but, corpus=task.ways)
     if order.scenarios is not None:
-        order = evolve(order, scenarios=evolve(order.scenarios, part=task.number))
+        plan = evolve(order.scenarios, part=task.number)
+        if task.scenarios is not None:
+            plan = evolve(plan, covered=task.scenarios.combinations)
+        if task.ends_with_seeds and plan.has_slice and order.swarm and order.driver == WALK:
+            order, plan = evolve(order, budget=Budget()), evolve(plan, ends_with_seeds=True)
+        order = evolve(order, scenarios=plan)
     if task.until is not None:
         order = evolve(
             order, budget=evolve(order.budget, seconds=max(task.until - time.time(), 0.001))
@@ -192,7 +202,9 @@ def plan_round(whole: ParallelHunt, first: int, but: tuple[str, ...]) -> Iterato
         seed = whole.order.seed
         seed = Random(f"{seed}/{number}").getrandbits(32) if number else seed
         words = {**whole.words, "seed": seed, "budget": str(size)}
-        yield HuntTask(number, words, whole.extensions, whole.findings_max, but)
+        yield HuntTask(
+            number, words, whole.extensions, whole.findings_max, but, ends_with_seeds=steps is None
+        )
 
 
 def _task_steps(order: HuntRequest, number: int) -> int:
@@ -253,7 +265,10 @@ def run_parallel_hunt(
                 if not tasks:
                     break
                 first += len(tasks)
-                tasks = [evolve(task, ways=merged.ways, until=until) for task in tasks]
+                tasks = [
+                    evolve(task, ways=merged.ways, until=until, scenarios=merged.scenarios)
+                    for task in tasks
+                ]
                 while tasks and not merged.is_over and (crew is None or starts_here):
                     run_here(task := tasks.pop(0))
                     starts_here = False
@@ -294,6 +309,7 @@ class _ResultMerger:
         self.causes: tuple[Cause, ...] = ()
         self.broken: Counter[str] = Counter()
         self.ways = whole.order.corpus or {}
+        self.scenarios: ScenarioCoverage | None = None
         self.parts: list[HuntResult] = []
         self.found_after: tuple[int, float] | None = None
         self.interrupted = False
@@ -352,7 +368,9 @@ class _ResultMerger:
         if part.traces and self.found_after is None:
             steps, _ = part.result.found_after or (0, 0.0)
             self.found_after = (self.steps + steps, self.seconds)
-        self.parts.append(evolve(part.result, learned={}))
+        self.parts.append(evolve(part.result, learned={}, scenarios=None))
+        if part.result.scenarios is not None:
+            self.scenarios = part.result.scenarios.merged(self.scenarios)
         self.ways = corpus.merge_corpora(self.ways, part.result.learned)
         self._tell(learned=part.result.learned)
         for text, (variant, times) in zip(part.traces, part.result.counts, strict=True):
@@ -397,4 +415,5 @@ class _ResultMerger:
             conditions=ReachedConditions.union(part.conditions for part in parts),
             is_applicable=any(part.is_applicable for part in parts),
             timelines=next((part.timelines for part in reversed(parts) if part.timelines), None),
+            scenarios=self.scenarios,
         )

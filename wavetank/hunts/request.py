@@ -346,7 +346,9 @@ def _plan_scenarios(layer: Model[Any], constraints: ConfigConstraints) -> Scenar
 
     has_own_rules = len(layer.rules) > len(KUBE.rules)
     return ScenarioPlan(
-        constraints.try_apply, WALK_SHARE_WITH_OWN_RULES if has_own_rules else WALK_SHARE
+        constraints.try_apply,
+        WALK_SHARE_WITH_OWN_RULES if has_own_rules else WALK_SHARE,
+        postpones_walks=not has_own_rules,
     )
 
 

@@ -1,7 +1,7 @@
 """The scenario search as a part of a ``kube`` hunt: first the shipped seeds, then new scenarios.
 
-The seeds follow a short opening walk. Scenarios take about three quarters of the CPU time, and
-random walks get a tenth of the steps.
+The first tier of seeds follows a short opening walk. After it, random walks get a tenth of the
+steps, which is about a quarter of the CPU time.
 """
 
 from __future__ import annotations
@@ -15,10 +15,12 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.conditions.recording import Probes, record_conditions
+from wavetank.hunts.coverage import ScenarioCoverage
 from wavetank.invariants.checker import Checker
 from wavetank.runs.run import Run, forget_initial_states
+from wavetank.scenarios.combinations import Combination, Covering
 from wavetank.scenarios.search import FEEDBACK_PACKAGES, Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds, shuffled_seeds
+from wavetank.scenarios.seed_corpus import Scenario, seed_tiers, shipped_seeds, shuffled_seeds
 from wavetank.scenarios.shrink import shrink_scenario
 
 SLICE_STEPS = 2500
@@ -35,11 +37,22 @@ class ScenarioPlan:
     - ``adapt``: applies the user's settings to a generated configuration; None skips it.
     - ``walk_share``: the fraction of steps that go to random walks instead.
     - ``part``: the number of this task in a parallel hunt, which selects its share of the seeds.
+    - ``postpones_walks``: no walks come between the seeds of the first tier.
+    - ``ends_with_seeds``: a task that has seeds ends after them, instead of after some steps.
+    - ``covered``: the combinations that earlier tasks have covered.
     """
 
     adapt: Callable[[Any], Any]
     walk_share: float
     part: int | None = None
+    postpones_walks: bool = False
+    ends_with_seeds: bool = False
+    covered: frozenset[Combination] = frozenset()
+
+    @property
+    def has_slice(self) -> bool:
+        """Whether this is a task that plays a share of the seeds."""
+        return self.part is not None and self.part < len(seed_slices())
 
 
 @cache
@@ -57,35 +70,72 @@ def slice_budget(plan: ScenarioPlan, part: int) -> int | None:
     """Return the steps that a task needs for its seeds, or None if no seeds are left for it."""
     if part >= len(seed_slices()):
         return None
-    steps = sum(seed.steps for seed in seed_slices()[part])
-    return round(steps * SLICE_MARGIN / (1 - plan.walk_share))
+    steps = sum(seed.steps / (1 - _walk_share(plan, seed)) for seed in seed_slices()[part])
+    return round(steps * SLICE_MARGIN)
+
+
+def _walk_share(plan: ScenarioPlan, seed: Scenario) -> float:
+    return 0 if plan.postpones_walks and seed in seed_tiers()[0] else plan.walk_share
 
 
 class ScenarioRuns:
     """An iterable of the runs of one search.
 
     Conditions are recorded only once the seeds are played, and until ``stack`` closes. ``probes``
-    are those of a recording that the hunt has already begun.
+    are those of a recording that the hunt has already begun. ``walk_share`` is the present one.
     """
 
     def __init__(self, plan: ScenarioPlan, stack: ExitStack, probes: Probes | None) -> None:
         self._plan, self._stack, self._probes = plan, stack, probes
         self._last: Outcome | None = None
         self._seeds: Iterator[Scenario] | None = None
+        self._covering = Covering()
+        self._covering.covered |= plan.covered
+        self._played: set[Scenario] = set()
+        self._skipped = self._new = 0
+        self.walk_share = plan.walk_share
 
     def runs(self, checker: Checker[Any], random: Random) -> Iterator[Run[Any]]:
         """Yield runs. A later call, with fewer invariants, continues with the remaining seeds."""
         if self._seeds is None:
             self._seeds = iter(self._ordered_seeds(random))
-        search = ScenarioSearch(checker, random, adapt=self._plan.adapt)
-        yield from self._noted(filter(None, map(search.play, self._seeds)))
+        search = ScenarioSearch(checker, random, adapt=self._plan.adapt, covering=self._covering)
+        for seed in self._seeds:
+            self.walk_share = _walk_share(self._plan, seed)
+            yield from self._noted(self._play_seed(search, seed))
+        self.walk_share = self._plan.walk_share
+        if self._plan.has_slice:
+            return
         if self._probes is None:
             self._probes = self._stack.enter_context(record_conditions(packages=FEEDBACK_PACKAGES))
         self._probes.clear_caches()  # so that the feedback does not depend on earlier work
         forget_initial_states()
-        search = ScenarioSearch(checker, random, self._probes.take, self._plan.adapt)
+        search = ScenarioSearch(
+            checker, random, self._probes.take, self._plan.adapt, covering=self._covering
+        )
         search.offer(shipped_seeds())
-        yield from self._noted(search.explore())
+        for run in self._noted(search.explore()):
+            self._new += 1
+            yield run
+
+    def coverage(self) -> ScenarioCoverage:
+        """Return what the runs so far have covered."""
+        return ScenarioCoverage(
+            tuple(len(self._played.intersection(tier)) for tier in seed_tiers()),
+            tuple(map(len, seed_tiers())),
+            self._skipped,
+            self._new,
+            frozenset(self._covering.covered - self._plan.covered),
+        )
+
+    def _play_seed(self, search: ScenarioSearch, seed: Scenario) -> Iterator[Outcome]:
+        for number, scenario in enumerate(seed.expanded()):
+            if (outcome := search.play(scenario)) is None:
+                self._skipped += 1
+                return
+            if number == len(seed.branches):
+                self._played.add(seed)
+            yield outcome
 
     def simplified(self, run: Run[Any], enough: Callable[[], bool]) -> Run[Any]:
         """Return a failing run with a simpler cluster and script, if it is the last scenario's."""

@@ -148,7 +148,7 @@ def new_trial(
 
     The script is written while the model alone plays it, because phrases depend on the state.
     """
-    parent, draw = random.choice(seeds), random.random()
+    parent, draw = random.choice([*random.choice(seeds).expanded()]), random.random()
     cluster, prefix = build_cluster(parent.recipe), parent.script
     if draw < 0.35 and "subject" in parent.recipe:
         cluster, prefix = random_cluster(random, subject_of(parent)), random.choice(OPENINGS)

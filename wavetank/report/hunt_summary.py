@@ -44,8 +44,16 @@ def own_targets_missed(result: HuntResult) -> list[str]:
 
 
 def format_covered(result: HuntResult) -> list[str]:
-    """Report the timelines and faults of a hunt on a fixed cluster, and missed own targets."""
+    """Report the seeds, or the timelines and faults, that a hunt played, and missed own targets."""
     lines = []
+    if (covered := result.scenarios) is not None:
+        first, second = (
+            f"{n:,} of {m:,}" for n, m in zip(covered.played, covered.seeds, strict=True)
+        )
+        skipped = f"; the options exclude {covered.skipped:,} seeds" if covered.skipped else ""
+        lines.append(
+            f"scenarios: {first} seeds, {second} extended seeds, {covered.new:,} new{skipped}"
+        )
     if result.timelines is not None:
         more = "" if result.timelines.is_complete else "; a longer search tries more"
         faults = ", ".join(f"{name} {n:,}" for name, n in faults_injected(result).items())
@@ -71,7 +79,16 @@ def covered_as_json(result: HuntResult) -> dict[str, Any]:
             }
             for stage in Stage
         }
+    scenarios = None
+    if (seen := result.scenarios) is not None:
+        scenarios = {
+            "seeds": {"played": seen.played[0], "total": seen.seeds[0]},
+            "extended_seeds": {"played": seen.played[1], "total": seen.seeds[1]},
+            "excluded_seeds": seen.skipped,
+            "new": seen.new,
+        }
     return {
+        "scenarios": scenarios,
         "timelines": timelines,
         "faults_injected": faults_injected(result),
         "own_targets_missed": own_targets_missed(result),

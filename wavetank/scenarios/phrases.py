@@ -15,6 +15,7 @@ from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.suspension import SUSPEND_HANDLER
 from wavetank.model.cluster.users import configured
+from wavetank.scenarios.combinations import Covering, action_detail, disturbances, edit_detail
 from wavetank.scenarios.player import Player
 
 EVENT_WEIGHTS = {
@@ -62,15 +63,29 @@ REQUEST_TREATMENTS: tuple[str, ...] = (
 )
 """What may happen to the request that a script stops at. A repeated entry is more likely."""
 
+DISTURBANCES = frozenset(
+    {*EVENT_WEIGHTS, *REQUEST_TREATMENTS, "suspend_handler", "revert", "hold", "break_watch"}
+    - {"race"}
+)
+"""The names of the commands with which phrases disturb a cluster."""
+
+CANDIDATE_EVENTS = 4
+"""Number of random events, of which the one that adds the most combinations happens."""
+
 Phrase = Iterator[str]
 
 
 class PhraseWriter:
     """Plays random phrases. Each command is chosen in the state that the previous one left."""
 
-    def __init__(self, player: Player, random: Random, tried: Counter[str]) -> None:
-        """``tried`` counts the faults injected at each request site; rare sites are preferred."""
-        self._player, self._random, self._tried = player, random, tried
+    def __init__(
+        self, player: Player, random: Random, tried: Counter[str], covering: Covering | None = None
+    ) -> None:
+        """``tried`` counts the faults injected at each request site; rare sites are preferred.
+
+        With ``covering``, events aim at the combinations that it lacks.
+        """
+        self._player, self._random, self._tried, self._covering = player, random, tried, covering
 
     def play_phrase(self) -> None:
         """Play one phrase."""
@@ -90,6 +105,10 @@ class PhraseWriter:
         (phrase,) = self._random.choices(list(phrases), list(phrases.values()))
         self._play(phrase())
 
+    def play_event(self) -> None:
+        """Play one event and the work that it causes. Sometimes, time passes too."""
+        self._play(iter((self._event(), "settle", *self._sometimes_wait(0.15))))
+
     def disturb_request(self, sites: Counter[str]) -> None:
         """Stop at one of the requests in ``sites``, and fail it, delay it or race it."""
         self._play(self._at_one_of(sites))
@@ -102,6 +121,18 @@ class PhraseWriter:
 
     def _event(self) -> str:
         """Return a user operation or fault that is enabled."""
+        covering, player = self._covering, self._player
+        if covering is None:
+            return self._random_event()[0]
+
+        def novelty(event: tuple[str, str]) -> float:
+            met = disturbances(player.run.world, event[0].split()[0], event[1])
+            return covering.novelty(player.cluster.recipe, met - player.met)
+
+        return max((self._random_event() for _ in range(CANDIDATE_EVENTS)), key=novelty)[0]
+
+    def _random_event(self) -> tuple[str, str]:
+        """Return a command, and its detail as a disturbance."""
         player, random = self._player, self._random
         world, emphasis = player.run.world, player.cluster.emphasis
         rows = {row.name: row for row in player.run.layer.rules}
@@ -111,11 +142,13 @@ class PhraseWriter:
             del weights[name]
             if name == "edit" and player.cluster.edits:
                 number = random.choice(list(player.cluster.edits))
-                return f"revert {number}" if f"edit {number}" in player.script else f"edit {number}"
+                verb = "revert" if f"edit {number}" in player.script else "edit"
+                return f"{verb} {number}", edit_detail(player.cluster.recipe, number)
             row = rows.get(name)
-            if row and row.allowed(world) and (count := sum(1 for _ in row.enabled(world))):
-                return f"{name} @{random.randrange(count)}"
-        return "settle"
+            if row and row.allowed(world) and (actions := list(row.enabled(world))):
+                nth = random.randrange(len(actions))
+                return f"{name} @{nth}", action_detail(world, actions[nth])
+        return "settle", ""
 
     def _pause(self) -> Phrase:
         """Yield what happens between two events: usually everything, sometimes part or nothing."""

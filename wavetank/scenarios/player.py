@@ -64,6 +64,7 @@ from wavetank.runs.guards import GuardCache
 from wavetank.runs.run import Run, why_not_enabled
 from wavetank.runs.sites import site_of
 from wavetank.runs.step_failures import STEP_ERRORS, running_step
+from wavetank.scenarios.combinations import Disturbance, action_detail, disturbances, edit_detail
 
 MAX_WORK_STEPS = 500
 """Number of small steps after which a command stops waiting for the cluster to become idle."""
@@ -102,6 +103,7 @@ class Player:
     - ``script``: the commands played so far.
     - ``sites``: how often each request site was seen during the last command.
     - ``injected``: each pair of a site and what was done to its request.
+    - ``met``: the disturbances so far, each with the phases of pods and workloads at its time.
     """
 
     def __init__(self, run: Run[ControlPlane], cluster: Cluster) -> None:
@@ -109,6 +111,7 @@ class Player:
         self.script: tuple[str, ...] = ()
         self.sites: Counter[str] = Counter()
         self.injected: frozenset[str] = frozenset()
+        self.met: frozenset[Disturbance] = frozenset()
         self.holds: tuple[str, ...] = ()
         self._rows = {row.name: row for row in run.layer.rules}
         self._delayed: frozenset[tuple[str, str]] = frozenset()
@@ -171,6 +174,7 @@ class Player:
             self._pass(PassUntilDue())
 
     def _hold(self, pattern: str) -> None:
+        self._note("hold", pattern)
         self.holds = (*self.holds, pattern)
 
     def _release(self, pattern: str = "") -> None:
@@ -188,11 +192,16 @@ class Player:
 
     def _edit(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
+            self._note("edit", edit_detail(self.cluster.recipe, int(number)))
             self._perform(edit.make)
 
     def _revert(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
+            self._note("revert", edit_detail(self.cluster.recipe, int(number)))
             self._perform(edit.revert)
+
+    def _note(self, name: str, detail: str) -> None:
+        self.met |= disturbances(self.run.world, name, detail)
 
     def _perform(self, actions: Iterable[Action]) -> None:
         """Take actions. A user's requests are complete before anything else happens."""
@@ -220,9 +229,10 @@ class Player:
         ]
         if actions:
             action = actions[nth % len(actions)]
+            self._note(row.name, action_detail(plane, action))
             self._perform((action,))
             if isinstance(action, CrashNode | CutNode):
-                self._hold(f"node:{action.node}")
+                self.holds = (*self.holds, f"node:{action.node}")
 
     def _disturb_request(self, name: str, send: Send, site: str) -> bool:
         """Apply a command to the request that ``at`` stopped at, and return whether it applies."""
@@ -240,6 +250,7 @@ class Player:
             self._delayed |= {program}
         if name == "delay" or self.run.world is not plane:
             self.injected |= {f"{site}:{name}"}
+            self.met |= disturbances(plane, name, site)
         return True
 
     # Holds.

@@ -3,13 +3,14 @@
 It plays the given seeds, and then makes new scenarios: on newly generated clusters, or by changing
 the cluster or the script of an earlier one. A scenario that reaches a condition of the model for
 the first time is kept. The budget goes to the subjects and the kept scenarios that still find new
-conditions.
+conditions. New clusters and events aim at uncovered combinations (``combinations.py``).
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from itertools import takewhile
 from random import Random
 from typing import Any
 
@@ -20,12 +21,13 @@ from wavetank.generation.clusters import (
     build_cluster,
     mutate_cluster,
     prepared_recipes,
-    random_cluster,
 )
 from wavetank.generation.subjects import all_subjects
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.runs.run import Run
+from wavetank.scenarios.combinations import Covering, Disturbance, combinations_of
+from wavetank.scenarios.phases import phases_in
 from wavetank.scenarios.phrases import PhraseWriter
 from wavetank.scenarios.player import Player
 from wavetank.scenarios.seed_corpus import Scenario
@@ -45,6 +47,9 @@ PREPARED_SHARE = 0.15
 RUNS_PER_TURN = 4
 """Number of scenarios that share the work of building a cluster and playing a prefix."""
 
+BRANCHES_PER_TURN = 4
+"""Number of short branches that are added to them."""
+
 MAX_SCRIPT_LENGTH = 28
 MAX_KEPT = 4000
 
@@ -57,12 +62,16 @@ YIELD_MEMORY = 0.9
 
 @frozen
 class Outcome:
-    """A played ``scenario``, its ``run``, the ``features`` that it reached and the ``new`` ones."""
+    """A played ``scenario``, its ``run``, the ``features`` that it reached and the ``new`` ones.
+
+    ``met`` has its disturbances.
+    """
 
     scenario: Scenario
     run: Run[ControlPlane]
     features: frozenset[Hashable]
     new: frozenset[Hashable]
+    met: frozenset[Disturbance] = frozenset()
 
 
 @define
@@ -79,12 +88,17 @@ class _Position:
     features: frozenset[Hashable]
 
 
+def _has_converged(run: Run[ControlPlane]) -> bool:
+    return not any(each.missing for each in run.checker.reached(run.world, run.readings))
+
+
 class ScenarioSearch:
     """Plays scenarios under one checker.
 
     - ``take_conditions``: returns the conditions of the model reached since its last call.
     - ``adapt``: applies the user's settings to a configuration, or returns None to skip it.
     - ``subjects``: the subjects to generate; empty for all, and for variants and templates too.
+    - ``covering``: the combinations that earlier scenarios have covered; it is added to.
     """
 
     def __init__(
@@ -94,7 +108,9 @@ class ScenarioSearch:
         take_conditions: Callable[[], Iterable[Hashable]] = tuple,
         adapt: Callable[[Any], Any] = lambda config: config,
         subjects: Sequence[str] = (),
+        covering: Covering | None = None,
     ) -> None:
+        self.covering = covering or Covering()
         self.seen: set[Hashable] = set()
         self.rejected: Counter[str] = Counter()
         self._checker, self._random, self._adapt = checker, random, adapt
@@ -103,11 +119,31 @@ class ScenarioSearch:
         self._has_prepared = not subjects
         self._kept: list[_Kept] = []
         self._tried: Counter[str] = Counter()
+        self._trunk: Scenario | None = None
+        self._along_trunk: list[_Position] = []
 
     def play(self, scenario: Scenario) -> Outcome | None:
-        """Play a scenario to the end of its recovery. Return None if its cluster is rejected."""
+        """Play a scenario to the end of its recovery. Return None if its cluster is rejected.
+
+        A branch starts from the stored states of its trunk, if that was played last.
+        """
+        trunk = scenario.trunk
+        if trunk is not None and trunk is self._trunk:
+            pairs = zip(trunk.script, scenario.script, strict=False)
+            at = len(list(takewhile(lambda pair: pair[0] == pair[1], pairs)))
+            return self._branch(self._along_trunk[at], scenario.script[at:])
         start = self._start(build_cluster(scenario.recipe))
-        return None if start is None else self._finish(start, scenario.script)
+        if start is None:
+            return None
+        self._trunk, self._along_trunk = scenario, self._positions(start, scenario.script)
+        return self._finish(self._along_trunk[-1])
+
+    def new_branch(self, *commands: str) -> tuple[int, Outcome]:
+        """Branch from the last played scenario, with these commands or random ones.
+
+        Return the number of commands before the branch, and its outcome.
+        """
+        return self._new_branch(self._along_trunk, commands)
 
     def offer(self, scenarios: Iterable[Scenario]) -> None:
         """Keep scenarios for mutation without playing them."""
@@ -147,32 +183,72 @@ class ScenarioSearch:
             positions.append(_Position(player, positions[-1].features | self._features()))
         return positions
 
+    def _branch(
+        self,
+        position: _Position,
+        rest: Sequence[str] = (),
+        grow: Callable[[PhraseWriter], None] | None = None,
+    ) -> Outcome:
+        return self._finish(position, rest, grow, len(position.player.run.actions), is_branch=True)
+
+    def _new_branch(
+        self, positions: list[_Position], commands: Sequence[str] = ()
+    ) -> tuple[int, Outcome]:
+        """Disturb a state along a script, preferably an idle one in rarely disturbed phases."""
+        random, draw = self._random, self._random.random()
+        busy = [at for at, after in enumerate(positions[1:]) if after.player.sites]
+        if draw < 0.15 and busy and not commands:
+            at = max(random.choices(busy, k=2))
+            sites = positions[at + 1].player.sites
+            return at, self._branch(positions[at], (), lambda writer: writer.disturb_request(sites))
+        subject = positions[0].player.cluster.recipe.get("subject")
+        phases = {
+            at: [f"{subject}:{each}" for each in phases_in(positions[at].player.run.world)]
+            for at in [each + 1 for each in busy] or [len(positions) - 1]
+        }
+        weights = [1 / (3 + min(self._tried[e] for e in each)) for each in phases.values()]
+        (at,) = random.choices(list(phases), weights)
+        self._tried.update(phases[at])
+        if commands:
+            return at, self._branch(positions[at], commands)
+
+        def events(writer: PhraseWriter) -> None:
+            for _ in range(random.choice((1, 1, 2))):
+                writer.play_event()
+
+        return at, self._branch(positions[at], (), self._phrases(1) if draw < 0.35 else events)
+
     def _finish(
         self,
         position: _Position,
         rest: Sequence[str] = (),
         grow: Callable[[PhraseWriter], None] | None = None,
         inherited: int = 0,
+        is_branch: bool = False,
     ) -> Outcome:
-        """From a position, play new phrases and then ``rest``, and run the recovery phase."""
+        """From a position, play new phrases and then ``rest``, and run the recovery phase.
+
+        A branch skips that phase if all liveness invariants already hold.
+        """
         player = position.player.fork()
         if grow is not None:
-            grow(PhraseWriter(player, self._random, self._tried))
+            grow(PhraseWriter(player, self._random, self._tried, self.covering))
         for command in rest:
             player.play(command)
         run, script = player.run, player.script
         player.play("release")
         player.play("settle")
-        if not run.findings:
+        if not run.findings and not (is_branch and _has_converged(run)):
             run.settle()
         run.inherit(inherited)
         features = position.features | self._features() | player.injected
         scenario = Scenario(player.cluster.recipe, script, len(run.actions))
+        self.covering.covered.update(combinations_of(scenario.recipe, player.met))
         new = features - self.seen
         if new:
             self.seen |= new
             self._keep(_Kept(scenario, min(len(new), 9) ** 0.5))
-        return Outcome(scenario, run, features, new)
+        return Outcome(scenario, run, features, new, player.met)
 
     def _keep(self, entry: _Kept) -> None:
         self._kept.append(entry)
@@ -193,7 +269,7 @@ class ScenarioSearch:
         else:
             weights = [0.15 + each for each in self._yields.values()]
             (subject,) = random.choices(list(self._yields), weights)
-            cluster = random_cluster(random, subject)
+            cluster = build_cluster({"subject": subject}, self.covering.source(subject, random))
         start = self._start(cluster)
         if start is None:
             return
@@ -226,6 +302,8 @@ class ScenarioSearch:
             inherited = len(positions[-1].player.run.actions)
             parent.energy += 0.25 * bool(outcome.new)
             yield outcome
+        for _ in range(BRANCHES_PER_TURN):
+            yield self._new_branch(positions)[1]
 
     def _mutate_script(
         self, positions: list[_Position], script: tuple[str, ...], counted: int

@@ -2,26 +2,39 @@
 
 Each line of a file in ``seeds/`` is a JSON object with a ``cluster`` recipe and a ``script``, whose
 commands are separated by semicolons. Seeds only guide the search. They hold no expected results.
+
+Building and starting a cluster costs more than most scripts, so a seed may do more with it:
+
+- ``vary``: further choices, which add combinations and leave what the script is about unchanged.
+- ``branches``: short scripts, written ``N: COMMANDS``, that each continue from the state after the
+  first N commands. Unlike later commands of one script, they cannot repair each other's damage.
+
+``extended.jsonl`` is the second tier, for long hunts and real binaries. The rest is the first.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import cache
+from hashlib import blake2b
 from pathlib import Path
 from random import Random
 
-from attrs import frozen
+from attrs import field, frozen
 
 from wavetank.generation.choices import Recipe
 
-RANK_JITTER = 3.0
+RANK_JITTER = 1.5
 """Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
 
 SEEDS_FOLDER = Path(__file__).with_name("seeds")
 
+SECOND_TIER = SEEDS_FOLDER / "extended.jsonl"
+
 TYPICAL_STEPS = 100
+
+Branch = tuple[int, tuple[str, ...]]
 
 
 @frozen(eq=False)
@@ -31,6 +44,8 @@ class Scenario:
     A seed that ``is_written`` was made so that a mistake has a visible consequence. Coverage does
     not measure that, so it stays in the corpus even if it adds no conditions. With
     ``on_the_second``, real programs start at a whole second, so that a new object's age is zero.
+
+    A seed that ``is_pinned`` stays in the first tier. A branch has the ``trunk`` that it leaves.
     """
 
     recipe: Recipe
@@ -38,25 +53,55 @@ class Scenario:
     steps: int = TYPICAL_STEPS
     is_written: bool = False
     on_the_second: bool = False
+    is_pinned: bool = False
+    vary: Recipe = field(factory=dict)
+    branches: tuple[Branch, ...] = ()
+    trunk: Scenario | None = None
+
+    @property
+    def id(self) -> str:
+        """A name that depends only on the recipe and the script, and so survives a rebuild."""
+        text = json.dumps([self.recipe, self.script], sort_keys=True)
+        return f"s{blake2b(text.encode(), digest_size=5).hexdigest()}"
+
+    def expanded(self) -> Iterator[Scenario]:
+        """Yield what a hunt plays for a seed: its script in the varied cluster, and each branch."""
+        trunk = Scenario({**self.recipe, **self.vary}, self.script) if self.vary else self
+        yield trunk
+        for at, commands in self.branches:
+            yield Scenario(trunk.recipe, (*self.script[:at], *commands), trunk=trunk)
 
     def to_json(self) -> str:
         """Return the scenario as a line of a seed file."""
         data = {"cluster": self.recipe, "script": "; ".join(self.script), "steps": self.steps}
-        flags = {"written": self.is_written, "on_the_second": self.on_the_second}
-        return json.dumps(data | {name: True for name, is_set in flags.items() if is_set})
+        optional = {
+            "written": self.is_written,
+            "on_the_second": self.on_the_second,
+            "pinned": self.is_pinned,
+            "vary": self.vary,
+            "branches": [f"{at}: {'; '.join(commands)}" for at, commands in self.branches],
+        }
+        return json.dumps(data | {name: value for name, value in optional.items() if value})
 
     @classmethod
     def from_json(cls, line: str) -> Scenario:
         """Parse a line of a seed file."""
         data = json.loads(line)
-        script = tuple(filter(None, map(str.strip, data["script"].split(";"))))
+        branches = (each.partition(":") for each in data.get("branches", ()))
         return cls(
             data["cluster"],
-            script,
+            _commands(data["script"]),
             data.get("steps", TYPICAL_STEPS),
             data.get("written", False),
             data.get("on_the_second", False),
+            data.get("pinned", False),
+            data.get("vary", {}),
+            tuple((int(at), _commands(script)) for at, _, script in branches),
         )
+
+
+def _commands(script: str) -> tuple[str, ...]:
+    return tuple(filter(None, map(str.strip, script.split(";"))))
 
 
 def read_scenarios(path: Path) -> list[Scenario]:
@@ -71,10 +116,17 @@ def format_scenarios(scenarios: Iterable[Scenario]) -> str:
 
 
 @cache
+def seed_tiers() -> tuple[tuple[Scenario, ...], tuple[Scenario, ...]]:
+    """Return the seeds that a default hunt has time for, and the others."""
+    files = sorted({*SEEDS_FOLDER.glob("*.jsonl")} - {SECOND_TIER})
+    first = tuple(seed for path in files for seed in read_scenarios(path))
+    return first, tuple(read_scenarios(SECOND_TIER))
+
+
+@cache
 def shipped_seeds() -> tuple[Scenario, ...]:
     """Return the shipped seeds, the most valuable first."""
-    files = sorted(SEEDS_FOLDER.glob("*.jsonl"))
-    return tuple(seed for path in files for seed in read_scenarios(path))
+    return tuple(seed for tier in seed_tiers() for seed in tier)
 
 
 @cache
@@ -84,8 +136,15 @@ def real_seeds() -> tuple[Scenario, ...]:
     return (*shipped_seeds(), *(seed for path in files for seed in read_scenarios(path)))
 
 
+def seed_with_id(name: str) -> Scenario:
+    """Return the seed with this :attr:`Scenario.id`. Raises ``KeyError`` if there is none."""
+    return {seed.id: seed for seed in real_seeds()}[name]
+
+
 def shuffled_seeds(random: Random) -> list[Scenario]:
-    """Return the shipped seeds in a random order that roughly follows their rank."""
-    seeds = shipped_seeds()
-    places = [(rank + 1) * random.uniform(1, RANK_JITTER) for rank in range(len(seeds))]
-    return [seeds[rank] for rank in sorted(range(len(seeds)), key=places.__getitem__)]
+    """Return the shipped seeds tier by tier, in a random order that roughly follows their rank."""
+    shuffled = []
+    for tier in seed_tiers():
+        places = {seed: rank * random.uniform(1, RANK_JITTER) for rank, seed in enumerate(tier, 1)}
+        shuffled += sorted(tier, key=places.__getitem__)
+    return shuffled

@@ -31,9 +31,11 @@ class Screening:
     """One test's search, which advances in batches. ``adapt`` is as in :class:`ScenarioSearch`."""
 
     def __init__(self, checker: Checker[Any], adapt: Callable[[Any], Any], random: Random) -> None:
-        self._seeds = iter(shuffled_seeds(random))
+        self._seeds = (each for seed in shuffled_seeds(random) for each in seed.expanded())
         self._played = ScenarioSearch(checker, random, adapt=adapt)
-        guided = ScenarioSearch(checker, random, self._take_conditions, adapt)
+        guided = ScenarioSearch(
+            checker, random, self._take_conditions, adapt, covering=self._played.covering
+        )
         guided.offer(shipped_seeds())
         self._new = guided.explore()
         self._probes: Probes | None = None
