@@ -14,6 +14,8 @@ from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, C
 from wavetank.model.api.codec import encode
 from wavetank.model.api.label_validation import key_is_good, named, not_negative
 from wavetank.model.api.names import not_a_subdomain, not_an_address
+from wavetank.model.api.struct_rules import struct_is_good
+from wavetank.model.api.wire import freeze
 
 Causes = Iterator[Cause]
 Status = Mapping[str, Any]
@@ -127,6 +129,9 @@ def _resource_claim(old: Status, new: Status, obj: Any) -> Causes:
         yield Cause(path, FORBIDDEN, "a claim that is not allocated cannot be reserved")
     elif is_growing and obj.metadata.deletion_timestamp is not None:
         yield Cause(path, FORBIDDEN, "a claim that is being deleted gets no new consumers")
+    if was is None and now and (selector := now.get("nodeSelector")):
+        path = "status.allocation.nodeSelector"
+        yield from struct_is_good(freeze(selector), "core/v1/NodeSelector", path)
     if None not in (was, now) and was != now:
         yield Cause("status.allocation", INVALID, "field is immutable")
 

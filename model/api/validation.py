@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.amount_validation import count_or_percent
-from wavetank.model.api.carried import within
+from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.causes import (
     DUPLICATE,
     FORBIDDEN,
@@ -189,6 +189,9 @@ def pod(obj: Pod) -> Causes:
     yield from pod_spec_is_good(obj.spec, "spec")
     if obj.spec.rest.get(EPHEMERAL):
         yield from ephemeral_containers_are_good(obj.spec, f"spec.{EPHEMERAL}")
+    for number, volume in items_of(obj.spec.rest, "volumes"):
+        if volume.get("image") is not None and not within(volume, "image").get("reference"):
+            yield Cause(f"spec.volumes[{number}].image.reference", REQUIRED, "the field is missing")
     system = within(obj.spec.rest, "os").get("name")
     if system not in (None, "linux", "windows"):
         yield Cause("spec.os", NOT_SUPPORTED, f"expected linux or windows, found {system!r}")

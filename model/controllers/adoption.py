@@ -51,6 +51,8 @@ def claim(
     owned: list[Obj] = []
     owner_is_live = not is_deleting(owner)
     for obj in filter(wanted, view.managed_by(kind, owner.metadata.uid)):
+        if not refers_to(obj, owner):
+            continue
         if matches(selector, obj.metadata.labels) and belongs(obj):
             owned.append(obj)
         elif owner_is_live:
@@ -69,6 +71,18 @@ def claim(
         if adopted.ok:
             owned.append(adopted.obj)
     return sorted(owned, key=key_of)
+
+
+def refers_to(obj: KubeObject, owner: KubeObject) -> bool:
+    """Return whether a controller finds an object whose controller reference has the owner's UID.
+
+    Pods are indexed by their namespace and the reference's kind and name too
+    (``PodControllerIndexKey``). Other kinds are listed by namespace.
+    """
+    reference, meta = controller_of(obj), owner.metadata
+    if reference is None or obj.metadata.namespace != meta.namespace:
+        return False
+    return obj.kind != "Pod" or (reference.kind, reference.name) == (owner.kind, meta.name)
 
 
 def orphans_of(

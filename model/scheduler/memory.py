@@ -7,6 +7,8 @@ pod key and include the UID, so a recreated pod of the same name inherits nothin
 
 from __future__ import annotations
 
+from attrs import field
+
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.evolve import evolve
@@ -77,6 +79,7 @@ class Memory:
     - ``config``: the configuration read at startup, or None for the default.
     - ``plugins``: the custom plugins that the scheduler is built with.
     - ``tells``: whether it writes the ``PodScheduled=False`` condition to pods.
+    - ``last_victims``: by the UID of a preemptor, its last victim while that is being deleted.
     """
 
     assumed: FrozenMap[ObjectKey, Assumed] = FrozenMap()
@@ -87,6 +90,7 @@ class Memory:
     config: SchedulerConfig | None = None
     plugins: tuple[Plugin, ...] = ()
     tells: bool = False
+    last_victims: FrozenMap[Uid, ObjectKey] = field(default=FrozenMap(), metadata={"digest": False})
 
 
 def nominate(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:

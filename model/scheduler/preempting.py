@@ -2,8 +2,9 @@
 
 Models ``Evaluator.Preempt`` and ``prepareCandidateAsync`` (pkg/scheduler/framework/preemption) and
 ``handleSchedulingFailure`` (schedule_one.go). Victims are selected in ``preemption.py`` and deleted
-one at a time, concurrently with the scheduling cycles. The preemptor is not retried before the last
-victim's turn, and then waits until the victims are gone.
+one at a time, concurrently with the scheduling cycles. Those that already terminate get no request.
+The preemptor is not retried until the last deletion is answered or in the cache, and then waits
+until the victims are gone.
 
 The nomination is recorded in memory at decision time, and written to the pod's status for a
 restarted scheduler. As upstream, the deletes have no UID precondition.
@@ -15,7 +16,7 @@ from collections.abc import Sequence
 from functools import lru_cache
 from typing import Any
 
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.requests import Delete, Response
@@ -73,6 +74,10 @@ def make_room(
     victims = {each.node_name: tuple(map(key_of, each.victims)) for each in candidates}[node]
     yield Tell(MakesRoom(key, node, victims, view, memory))
     memory = reserve(memory, key, pod, node)
+    victims = tuple(each for each in victims if not is_deleting(view.cache(Pod)[each].obj))
+    if not victims:
+        yield Remember(memory)
+        return f"Waiting for terminating pods on node {node}."
     yield Remember(evolve(memory, preempting=memory.preempting.set(key, pod.metadata.uid)))
     yield Spawn(preempt, (view, key, node, victims))
     return f"Preempting pods on node {node}."
@@ -96,9 +101,13 @@ def preempt(view: View, key: str, node: str, victims: tuple[str, ...]) -> Reconc
     for victim in victims[:-1]:
         failures += yield from _delete(victim)
     memory: Memory = yield Recall()
+    last = view.cache(Pod)[key].obj.metadata.uid, victims[-1]
+    memory = evolve(memory, last_victims=memory.last_victims.set(*last))
     yield Remember(evolve(memory, preempting=memory.preempting.discard(key)))
-    for victim in victims[-1:]:
-        failures += yield from _delete(victim)
+    if not failures:
+        failures += yield from _delete(victims[-1])
+    memory = yield Recall()
+    yield Remember(evolve(memory, last_victims=memory.last_victims.discard(last[0])))
     return (
         try_again(", ".join(failures))
         if failures
@@ -107,12 +116,8 @@ def preempt(view: View, key: str, node: str, victims: tuple[str, ...]) -> Reconc
 
 
 def _delete(victim: str) -> Program[Ask, Any, list[str]]:
-    """Delete one victim and return its errors.
-
-    A victim that is already gone counts as an error, because no event will announce the freed
-    capacity.
-    """
+    """Delete one victim and return its errors. One that is already gone is no error."""
     response: Response = yield from with_status(victim, lambda pod: saying(pod.status, PREEMPTED))
     if response.ok:
         response = yield Delete(Pod.kind, victim)
-    return [] if response.ok else [f"{victim}: {response.reason}"]
+    return [] if response.ok or response.code == 404 else [f"{victim}: {response.reason}"]

@@ -133,6 +133,15 @@ def is_preempting(memory: Memory, pod: Pod) -> bool:
     return memory.preempting.get(key_of(pod)) == pod.metadata.uid
 
 
+def awaits_last_victim(memory: Memory, view: View, pod: Pod) -> bool:
+    """Return whether the deletion of the pod's last victim is neither answered nor in the cache.
+
+    Models ``IsPodRunningPreemption`` since kubernetes/kubernetes#134730.
+    """
+    victim = view.get(Pod, memory.last_victims.get(pod.metadata.uid, ""))
+    return victim is not None and not is_deleting(victim)
+
+
 def queue_of(process: Process, view: View, pod: Pod) -> str:
     """Return the pod's state in a scheduler, or "" if the scheduler does not track it.
 

@@ -54,7 +54,7 @@ def schedule(view: View, key: str) -> Reconciling:
         if memory.assumed[key].waits_for:
             return (yield from go_on(view, memory, profile, pod))
         return Reconciled(note="binding is in progress")
-    if queue.is_preempting(memory, pod):
+    if queue.is_preempting(memory, pod) or queue.awaits_last_victim(memory, view, pod):
         return Reconciled(queue.FLUSH_SECONDS, "waiting for the preemption victims to be deleted")
     backoff = queue.backoff_left(memory, key, view.now)
     if backoff and (memory.failed[key].is_error or profile.is_1_20):

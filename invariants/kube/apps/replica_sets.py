@@ -12,7 +12,7 @@ from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import has_controller_uid
+from wavetank.invariants.kube.oracle.ownership import has_controller_uid, is_controlled_by
 from wavetank.invariants.kube.oracle.pods import (
     is_active,
 )
@@ -50,7 +50,7 @@ def replicaset_converges_to_desired_replicas(
     for rs in plane.objects("ReplicaSet"):
         if is_deleting(rs) or (REPLICA_SET_CONTROLLER, key_of(rs)) in asleep:
             continue
-        owned = [pod for pod in pods if is_active(pod) and has_controller_uid(pod, rs.metadata.uid)]
+        owned = [pod for pod in pods if is_active(pod) and is_controlled_by(pod, rs)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)
         if len(owned) > rs.spec.replicas or (len(owned) < rs.spec.replicas and may_grow):
             yield about(

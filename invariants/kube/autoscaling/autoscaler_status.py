@@ -1,4 +1,4 @@
-"""Every HorizontalPodAutoscaler eventually has a status.
+"""Every HorizontalPodAutoscaler eventually has a status, which a client can relate to its spec.
 
 Source: Kubernetes documentation (autoscaler status conditions).
 """
@@ -7,13 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.invariant import eventually
+from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
-from wavetank.invariants.kube.oracle.state import runs_controllers
+from wavetank.invariants.kube.oracle.state import ApiEvents, runs_controllers, updated_objects
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
 
 
 @eventually(
@@ -27,3 +29,19 @@ def hpa_eventually_reports_able_to_scale(plane: ControlPlane) -> Iterator[str]:
     for scaler in plane.objects(HorizontalPodAutoscaler.kind):
         if condition(scaler.status.conditions, "AbleToScale") is None:
             yield f"HorizontalPodAutoscaler {key_of(scaler)} has no AbleToScale condition"
+
+
+@transition(
+    "kube",
+    source="API conventions: generation",
+    sees=(ApiEvent,),
+    of=(HorizontalPodAutoscaler.kind,),
+    anomaly="L20",
+)
+def hpa_generation_counts_spec_changes(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """An autoscaler's generation grows with its spec, so that a client can tell an old status."""
+    for event, was, now in updated_objects(observed):
+        if was.spec != now.spec and was.metadata.generation == now.metadata.generation:
+            yield f"{event.sentence()}: the spec changed, but metadata.generation did not"

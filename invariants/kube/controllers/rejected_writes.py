@@ -144,3 +144,20 @@ def controller_does_not_repeat_doomed_request(
                     f"{each.count} times, although the sender's watches are up to date and the "
                     "object has not changed",
                 )
+
+
+@transition(
+    "kube",
+    source="pkg/apis/core/validation: validateImageVolumeSource",
+    sees=(Answered,),
+    only=Only(requests=(Create,), where=is_not_a_success),
+    anomaly="B22",
+)
+def accepted_template_yields_valid_pods(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """The pods of a workload that the API server has accepted are not rejected as invalid."""
+    for seen in observed:
+        is_pod = target_of(seen.request)[0] == "Pod"
+        if is_pod and seen.response.code == 422 and is_built_in(seen.process):
+            yield f"{seen.sentence()} ({seen.response.message})"

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import eventually
+from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -28,9 +28,14 @@ from wavetank.invariants.kube.oracle.public_facts import has_process, max_clock_
 from wavetank.invariants.kube.oracle.revisions import holds_template
 from wavetank.invariants.kube.oracle.rollouts import has_current_template
 from wavetank.invariants.kube.oracle.stale_reads import delivered_dependents
+from wavetank.invariants.kube.oracle.state import is_status_write
+from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
 
 
 def _counts(owner: Any, dependents: list[Any], now: int) -> dict[str, int]:
@@ -84,3 +89,36 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
                         f"{owner.kind} {key_of(owner)} reports status.{json_field_name(name)}="
                         f"{reported}, but the stored objects imply {count}"
                     )
+
+
+@trigger("kube", sees=(ApiEvent,), of=("StatefulSet",))
+def statefulset_is_updated_on_delete(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Fired:
+    """A StatefulSet has the update strategy OnDelete."""
+    return (seen.before or seen.obj).spec.update_strategy.type == "OnDelete" and (seen.key,)
+
+
+@transition(
+    "kube",
+    source="API reference: StatefulSetStatus",
+    sees=(ApiEvent,),
+    of=("StatefulSet",),
+    only=Only(writers=(STATEFUL_SET_CONTROLLER,), where=is_status_write),
+    anomaly="C20",
+    unless=statefulset_is_updated_on_delete,
+)
+def statefulset_current_revision_follows_completed_update(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A status that reports all pods as updated and ready has their revision as currentRevision."""
+    for seen in observed:
+        status, wanted = seen.obj.status, seen.obj.spec.replicas
+        is_observed = status.observed_generation == seen.obj.metadata.generation
+        is_complete = status.replicas == status.updated_replicas == status.ready_replicas == wanted
+        if is_observed and is_complete and status.current_revision != status.update_revision:
+            yield about(
+                seen.key,
+                f"{seen.sentence()}: all its pods are ready at revision {status.update_revision}, "
+                f"but currentRevision stays {status.current_revision}",
+            )

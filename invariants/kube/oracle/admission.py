@@ -7,6 +7,7 @@ the model's admission chain.
 from __future__ import annotations
 
 from wavetank.invariants.kube.oracle.pod_security import is_rejected_in
+from wavetank.model.api.carried import items_of
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
@@ -31,11 +32,18 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
     return (
         _has_priority_class(plane, spec)
+        and not lacks_image_reference(spec)
         and not _may_be_denied_by_policy(plane)
         and not is_rejected_in(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
         and all(_fits_quota(quota, spec) for quota in quotas)
     )
+
+
+def lacks_image_reference(spec: PodSpec) -> bool:
+    """Return whether an image volume has no reference, which is valid only in a template."""
+    images = (each.get("image") for _, each in items_of(spec.rest, "volumes"))
+    return any(each is not None and not each.get("reference") for each in images)
 
 
 def has_quota_on(plane: ControlPlane, namespace: str, *names: str) -> bool:

@@ -19,8 +19,20 @@ from wavetank.model.client.view import View
 
 
 def is_controlled_by(obj: Any, owner: Any) -> bool:
-    """Return whether the object's controller reference has the owner's UID."""
-    return has_controller_uid(obj, owner.metadata.uid)
+    """Return whether the object's controller reference has the owner's UID, in its namespace.
+
+    That of a pod must have its kind and name too.
+    """
+    reference, meta = controller_of(obj), owner.metadata
+    if reference is None or reference.uid != meta.uid:
+        return False
+    is_named = (reference.kind, reference.name) == (owner.kind, meta.name)
+    return meta.namespace in ("", obj.metadata.namespace) and (is_named or obj.kind != Pod.kind)
+
+
+def controlled_pods(view: View, owner: Any) -> list[Pod]:
+    """Return the cached pods that the owner controls."""
+    return [pod for pod in view.managed_by(Pod, owner.metadata.uid) if is_controlled_by(pod, owner)]
 
 
 def has_controller_uid(obj: Any, uid: str) -> bool:
@@ -34,7 +46,9 @@ Obj = TypeVar("Obj")
 
 def selected_dependents(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
     """Return the cached objects of this kind that the owner controls and still selects."""
-    found: list[Any] = [*view.managed_by(kind, owner.metadata.uid)]
+    found: list[Any] = [
+        obj for obj in view.managed_by(kind, owner.metadata.uid) if is_controlled_by(obj, owner)
+    ]
     return [obj for obj in found if selector_matches(owner.spec.selector, obj.metadata.labels)]
 
 

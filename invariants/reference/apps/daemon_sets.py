@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.names import (
     TERMINAL_PHASES,
 )
 from wavetank.invariants.kube.oracle.ownership import (
+    controlled_pods,
     has_controller_uid,
     has_orphans,
     selected_dependents,
@@ -157,7 +158,7 @@ def daemonset_pod_has_node_affinity_and_tolerations(
                 f"node.kubernetes.io/{key}:{effect}"
             )
     revision = pod.metadata.labels.get(REVISION_HASH_LABEL)
-    for other in seen.view.managed_by(Pod, owner.metadata.uid):
+    for other in controlled_pods(seen.view, owner):
         affinity = other.spec.affinity
         fields = [f.values for t in (affinity and affinity.node) or () for f in t.match_fields]
         if (
@@ -198,7 +199,7 @@ def daemonset_update_respects_max_unavailable(
         return gone
     if any(is_active_for(owner, each) for each in view.managed_by(Pod, ORPHANS)):
         return gone  # it may have just adopted them
-    pods = [each for each in view.managed_by(Pod, owner.metadata.uid) if not is_deleting(each)]
+    pods = [each for each in controlled_pods(view, owner) if not is_deleting(each)]
     if not _is_available(pod, owner, view.now) or _count_on_node(pods, target_node(pod)) > 1:
         return gone
     nodes = {
@@ -243,7 +244,7 @@ def daemonset_update_respects_max_surge(
     owner = view.get(DaemonSet, str(seen.key))
     if not isinstance(pod, Pod) or owner is None:
         return made
-    pods = [p for p in view.managed_by(Pod, owner.metadata.uid) if is_active_for(owner, p)]
+    pods = [p for p in controlled_pods(view, owner) if is_active_for(owner, p)]
     node_pods = [each for each in pods if target_node(each) == target_node(pod)]
     nodes = [node.metadata.name for node in view.list(Node) if daemon_pod_range(owner, node)[0]]
     if not node_pods and target_node(pod) not in nodes and not view.managed_by(Pod, ORPHANS):

@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import has_orphans
+from wavetank.invariants.kube.oracle.ownership import controlled_pods, has_orphans
 from wavetank.invariants.kube.oracle.pods import is_active_for
 from wavetank.invariants.kube.oracle.public_facts import is_up
 from wavetank.invariants.plurals import format_count
@@ -81,7 +81,7 @@ def replicaset_creates_no_surplus_pods(
     rs = seen.view.get(ReplicaSet, str(seen.key))
     if rs is None or not isinstance(seen.request, Create):
         return created
-    shown = {key_of(pod): pod for pod in seen.view.managed_by(Pod, rs.metadata.uid)}
+    shown = {key_of(pod): pod for pod in controlled_pods(seen.view, rs)}
     active = sum(is_active_for(rs, pod) for pod in shown.values())
     hidden = [
         key
@@ -147,7 +147,7 @@ def replicaset_deletes_only_surplus_pods(
         return DeletedPods() if has_given_up and gone.uids else gone
     if not isinstance(seen.request, Delete) or has_orphans(seen.view, rs, Pod):
         return gone
-    active = [pod for pod in seen.view.managed_by(Pod, rs.metadata.uid) if is_active_for(rs, pod)]
+    active = [pod for pod in controlled_pods(seen.view, rs) if is_active_for(rs, pod)]
     uids = gone.uids | {pod.metadata.uid for pod in active if pod_key(pod) == seen.request.key}
     left = sum(pod.metadata.uid not in uids for pod in active)
     if left < rs.spec.replicas:
@@ -374,9 +374,7 @@ def replicaset_sets_expectations_before_pod_writes(nothing: None, seen: Asked) -
     if rs is None:
         return
     expected = seen.memory.get(rs.metadata.uid)
-    gap = rs.spec.replicas - sum(
-        is_active_for(rs, pod) for pod in seen.view.managed_by(Pod, rs.metadata.uid)
-    )
+    gap = rs.spec.replicas - sum(is_active_for(rs, pod) for pod in controlled_pods(seen.view, rs))
     found = expected and (expected.creations, len(expected.deletions), expected.since)
     due = min(max(0, gap), BURST_REPLICAS), min(max(0, -gap), BURST_REPLICAS), seen.view.now
     if found != due:

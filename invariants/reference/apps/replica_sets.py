@@ -16,7 +16,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.apps.replica_sets import is_scale_down_deletion
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import has_orphans
+from wavetank.invariants.kube.oracle.ownership import controlled_pods, has_orphans
 from wavetank.invariants.kube.oracle.pods import (
     has_been_ready_for,
     is_active,
@@ -56,7 +56,7 @@ def replicaset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str
     rs, view = request.obj, seen.view
     if not isinstance(rs, ReplicaSet) or has_orphans(view, rs, Pod):
         return
-    pods = [pod for pod in view.managed_by(Pod, rs.metadata.uid) if is_active_for(rs, pod)]
+    pods = [pod for pod in controlled_pods(view, rs) if is_active_for(rs, pod)]
     ready = [pod for pod in pods if is_ready(pod)]
     available = [p for p in ready if has_been_ready_for(p, rs.spec.min_ready_seconds, view.now)]
     reported = rs.status.replicas, rs.status.ready_replicas, rs.status.available_replicas
@@ -174,7 +174,7 @@ def replicaset_scale_down_deletes_ready_pods_last(
     if rs is None or pod is None or not rs.spec.replicas:
         return gone
     gone = (*gone, pod.metadata.name)
-    for other in seen.view.managed_by(Pod, rs.metadata.uid):
+    for other in controlled_pods(seen.view, rs):
         stays = other.metadata.name not in gone and is_active_for(rs, other)
         if stays and _serving_rank(other) < _serving_rank(pod):
             yield (
@@ -252,7 +252,7 @@ def replicaset_scale_down_follows_deletion_ranking(nothing: None, seen: Asked) -
     if rs is None:
         return
     deleted_uids = getattr(seen.memory.get(rs.metadata.uid), "deletions", ())
-    pods = [pod for pod in view.managed_by(Pod, rs.metadata.uid) if is_active_for(rs, pod)]
+    pods = [pod for pod in controlled_pods(view, rs) if is_active_for(rs, pod)]
     related_nodes = _related_pod_nodes(view, rs)
     ranks = {key_of(pod): _deletion_rank(pod, related_nodes, view.now) for pod in pods}
     order = sorted(pods, key=lambda pod: tuple(ranks[key_of(pod)].values()))

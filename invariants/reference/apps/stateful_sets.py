@@ -12,7 +12,11 @@ from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import (
     STATEFUL_SET_CONTROLLER,
 )
-from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
+from wavetank.invariants.kube.oracle.ownership import (
+    controlled_pods,
+    has_orphans,
+    selected_dependents,
+)
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_active, is_ready
 from wavetank.invariants.kube.oracle.stateful_sets import (
     POD_NAME_LABEL,
@@ -136,7 +140,7 @@ def statefulset_scales_in_ordinal_order(nothing: None, seen: Asked) -> Generator
                 )
     elif seen.request.kind == Pod.kind:
         number = ordinal_in(seen.request.key)
-        owned = seen.view.managed_by(Pod, owner.metadata.uid)
+        owned = controlled_pods(seen.view, owner)
         selected = [
             pod for pod in owned if selector_matches(owner.spec.selector, pod.metadata.labels)
         ]

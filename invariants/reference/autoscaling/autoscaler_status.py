@@ -126,3 +126,17 @@ def hpa_is_enqueued_and_keeps_scaling_history(
             able = condition(scaler.status.conditions, "AbleToScale")
             if able and able.status == "True" and scaler.metadata.uid not in now.memory:
                 yield f"{answer.sentence()}, but records no scaling history"
+
+
+@transition(
+    "kube", source="horizontal.go: updateHPA", sees=(Notified,), by=(HPA_CONTROLLER,), anomaly="L21"
+)
+def hpa_is_enqueued_on_spec_change(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """An autoscaler whose spec has changed is synced without waiting for the sync period."""
+    for seen in observed:
+        for event in seen.events if seen.stream == HorizontalPodAutoscaler.kind else ():
+            has_changed = event.type == "MODIFIED" and event.old.spec != event.obj.spec
+            if has_changed and event.key not in after.processes[seen.process].queue:
+                yield f"{seen.sentence()}, but leaves the new spec to the next periodic sync"

@@ -24,6 +24,7 @@ from wavetank.invariants.kube.oracle.names import (
     JOB_TRACKING_FINALIZER,
 )
 from wavetank.invariants.kube.oracle.ownership import (
+    controlled_pods,
     has_orphans,
     selected_dependents,
 )
@@ -165,7 +166,7 @@ def _record_recounted_pods(
         for p in plane.objects(Pod.kind)
         if JOB_TRACKING_FINALIZER in p.metadata.finalizers
     }.union(getattr(memory, "let_go", ()))
-    for pod in seen.view.managed_by(Pod, job.metadata.uid):
+    for pod in controlled_pods(seen.view, job):
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers and pod.metadata.uid not in exempt:
             entry = job.metadata.uid, pod.metadata.uid
             again = {(entry[0], f"{entry[1]} again")}

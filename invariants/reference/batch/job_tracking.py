@@ -23,7 +23,11 @@ from wavetank.invariants.kube.oracle.jobs import (
     uncounted_pods,
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected_dependents
+from wavetank.invariants.kube.oracle.ownership import (
+    controlled_pods,
+    is_controlled_by,
+    selected_dependents,
+)
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.reference.oracle.job_syncs import (
@@ -298,7 +302,7 @@ def job_adopts_and_releases_pods_by_selector(
         if is_selected != (key_of(pod) in adopted):
             what = "does not adopt and track" if is_selected else "must not adopt"
             yield f"{sync.name} {what} the orphaned pod {key_of(pod)}"
-    for pod in view.managed_by(Pod, job.metadata.uid):
+    for pod in controlled_pods(view, job):
         is_selected = selector_matches(job.spec.selector, pod.metadata.labels)
         if not is_selected and key_of(pod) not in released:
             yield f"{sync.name} does not release pod {key_of(pod)}, which it no longer selects"

@@ -25,7 +25,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
 )
 from wavetank.invariants.reference.oracle.scheduling_cycle import MAX_CHECKED_NODES, Attempt
 from wavetank.invariants.reference.scheduler.preemption import can_preemption_help
-from wavetank.invariants.reference.scheduler.requeueing import cached_pod
+from wavetank.invariants.reference.scheduler.requeueing import cached_pod, pending_last_victim
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -90,6 +90,10 @@ def unschedulable_pod_preempts_or_loses_nomination(
         return
     if seen.memory.preempting.get(key) == pod.metadata.uid:
         yield f"{seen.sentence()} again, while its preemption has yet to reach the last victim"
+    if victim := pending_last_victim(seen):
+        yield f"{seen.sentence()} again, while it is still deleting its victim {victim}"
+    if made and key in after.processes[seen.process].queue:
+        yield f"{made[0].sentence()}, and requeues the pod before any of them is gone"
     attempt = Attempt(seen.view, seen.memory, pod)
     is_allowed = attempt.is_enabled("post_filter", "DefaultPreemption")
     if not is_allowed or pod.spec.rest.get("preemptionPolicy") == "Never":
@@ -150,7 +154,10 @@ def preemption_work(
     """What each preemption must do, and what it has done."""
     if isinstance(seen, MakesRoom):
         priority = seen.view.cache(Pod)[seen.pod].obj.spec.priority
-        victims = {(seen.pod, each) for each in seen.victims}
+        cached = seen.view.cache(Pod)
+        victims = {(seen.pod, each) for each in seen.victims if not is_deleting(cached[each].obj)}
+        if not victims:
+            return work
         displaced = {
             (seen.pod, key)
             for key, each in seen.memory.nominated.items()
@@ -189,8 +196,11 @@ def preemption_work(
     keys = {str(each.key) for number, each in was.items() if now.get(number) is not each}
     given_up = {(key, target) for key in keys}
     given_up &= work.victims if isinstance(request, Delete) else work.undone
-    failed = work.failed | {key for key, _ in given_up}
-    return evolve(work, undone=work.undone - given_up, failed=failed)
+    if seen.response.code == 404:
+        return evolve(work, undone=work.undone - given_up)
+    failed = {key for key, _ in given_up}
+    undone = frozenset(each for each in work.undone if each[0] not in failed)
+    return evolve(work, undone=undone, failed=work.failed | failed)
 
 
 @transition(
@@ -210,7 +220,8 @@ def preemption_marks_and_deletes_exactly_victims(
     """The scheduler deletes exactly the victims, each after adding the DisruptionTarget condition.
 
     It clears the nominations of lower priority for their node. Then it no longer holds the
-    preemptor back, and requeues it if a request has failed.
+    preemptor back, and requeues it if a request has failed, after which it may spare the other
+    victims. A victim that is already terminating gets no request.
     """
     for seen in observed:
         if not is_scheduler(seen.process):
@@ -221,13 +232,13 @@ def preemption_marks_and_deletes_exactly_victims(
         if isinstance(seen, Asked):
             request = seen.request
             if isinstance(request, Delete) and (key, request.key) not in work.victims:
-                yield f"{seen.sentence()}, which is not a victim of pod {key}"
+                yield f"{seen.sentence()}, which is not a live victim of pod {key}"
             elif isinstance(request, Delete) and request.key not in work.marked:
                 yield f"{seen.sentence()} without adding the DisruptionTarget condition"
             elif isinstance(request, UpdateStatus) and (other := key_of(request.obj)) != key:
                 is_affected = (key, other) in work.victims | work.displaced
                 if not is_affected:
-                    yield f"{seen.sentence()}, which is neither a victim nor displaced by pod {key}"
+                    yield f"{seen.sentence()}, which pod {key} need not delete or displace"
         elif work.victims and not any(each.key == key for each in process.running.values()):
             for other in sorted(other for owner, other in work.undone if owner == key):
                 what = (

@@ -40,6 +40,14 @@ MAX_CHECKED_ASSUMED = 8
 """The largest number of assumed pods for which every outcome of their bindings is checked."""
 
 
+def pending_last_victim(seen: ReconcileBegan) -> str:
+    """Return the pod's last victim if it is being deleted, and the cache does not show it yet."""
+    pod = seen.view.get(Pod, str(seen.key))
+    key: str = seen.memory.last_victims.get(pod.metadata.uid, "") if pod else ""
+    victim = seen.view.get(Pod, key)
+    return key if victim and victim.metadata.deletion_timestamp is None else ""
+
+
 def cached_pod(plane: ControlPlane, process: Any, key: Any) -> Pod | None:
     """Return the pod with this key in a scheduler's cache, or None."""
     cached = plane.informers[Pod.kind][process].objects.get(key)
@@ -146,7 +154,7 @@ def waiting_for_the_flush(
         missed = set(now.failed)
     if isinstance(seen, ReconcileBegan):
         key = str(seen.key)
-        if key in was.preempting:
+        if key in was.preempting or pending_last_victim(seen):
             missed.add(key)
         elif now.failed.get(key) is not was.failed.get(key):
             return (keys | missed) - {key}

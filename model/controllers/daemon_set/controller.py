@@ -29,7 +29,7 @@ from wavetank.model.client.asks import (
 from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.flags import COUNTED_DELETIONS
 from wavetank.model.client.view import View
-from wavetank.model.controllers.adoption import claim, keys_for_orphan, orphans_of
+from wavetank.model.controllers.adoption import claim, keys_for_orphan, orphans_of, refers_to
 from wavetank.model.controllers.daemon_set.nodes import new_pod, node_for, should_run
 from wavetank.model.controllers.daemon_set.placing import ByNode, Plan, by_node, to_place, to_update
 from wavetank.model.controllers.daemon_set.status import status_of
@@ -164,7 +164,7 @@ def _has_missed_pods(view: View, owner: DaemonSet, versions: Versions) -> Progra
     if sorted(cached, key=key_of) == sorted(versions.every, key=key_of):
         return False  # no request has been sent
     current: View = yield Look()
-    pods = current.managed_by(Pod, owner.metadata.uid)
+    pods = [pod for pod in current.managed_by(Pod, owner.metadata.uid) if refers_to(pod, owner)]
     return any(view.get(Pod, key_of(pod)) is None for pod in pods)
 
 

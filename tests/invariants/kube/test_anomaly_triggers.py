@@ -19,8 +19,10 @@ from wavetank.traces.trace_file import read_trace
 
 TRACES = Path(__file__).parents[3] / "traces"
 
-OWN_HUNT_ONLY = ["B17", "D21"]
-"""B17 needs a clock with milliseconds. Elsewhere, only real controllers are checked for D21."""
+OWN_HUNT_ONLY = ["B17", "B22", "D21", "L20", "L21"]
+"""B17 needs a clock with milliseconds. Elsewhere, only real controllers are checked for D21. The
+others occur whenever their invariant applies, so a trigger would leave nothing to check.
+"""
 
 
 def start(anomaly, config, hunt):

@@ -1,6 +1,12 @@
 """Clusters in which the unmodified model once violated an invariant."""
 
-from tests.invariants.kube.controllers.planted_faults import ROUND, cluster
+import pytest
+
+from tests.invariants.kube.controllers.planted_faults import (
+    ROUND,
+    cluster,
+)
+from wavetank.defects.bank import defect_named
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import web_deployment
@@ -26,3 +32,10 @@ def test_a_kubelet_admits_pods_into_raised_allocatable_resources():
         cluster(web_deployment(5), patches=(growth,)), PatchObject(0, "n1"), ROUND, ROUND
     )
     assert [pod.status.phase for pod in plane.objects("Pod")] == ["Running"] * 5
+
+
+@pytest.mark.parametrize("defect", ["B21", "B22"])
+def test_a_wrong_owner_name_or_an_invalid_template(defect):
+    config = defect_named(defect).config
+    (target,) = KUBE.start(config).objects(config.patches[0].kind)
+    recovered(config, PatchObject(0, f"default/{target.metadata.name}"))

@@ -171,3 +171,18 @@ def test_derived_pod_conditions_that_a_client_writes_back_are_not_a_change(clien
     assert [each["type"] for each in written["status"]["conditions"]] == [
         each["type"] for each in read["status"]["conditions"]
     ]
+
+
+def test_label_values_in_the_node_selectors_of_devices_are_validated(client: Client) -> None:
+    group, name = "/apis/resource.k8s.io/v1", {"metadata": {"name": "a"}}
+    claims = f"{group}/namespaces/default/resourceclaims"
+    client.ask("POST", claims, name | {"spec": {}})
+    pool = {"driver": "a.b", "pool": {"name": "p", "generation": 1, "resourceSliceCount": 1}}
+    for value, codes in (("-1", (422, 422)), ("ok", (201, 200))):
+        term = {"matchExpressions": [{"key": "a", "operator": "In", "values": [value]}]}
+        nodes = {"nodeSelector": {"nodeSelectorTerms": [term]}}
+        created, _ = client.ask("POST", f"{group}/resourceslices", name | {"spec": pool | nodes})
+        patched, _ = client.ask(
+            "PATCH", f"{claims}/a/status", {"status": {"allocation": nodes}}, MERGE
+        )
+        assert (created, patched) == codes
