@@ -396,7 +396,7 @@ class _Hunt:
                 if self.steps >= until:
                     break
         walk_runs, owed = self._walks(iter(walks), 0), 0.0
-        for run in self.scenarios.runs(checker, random):
+        for run in self.scenarios.runs(checker, random, self.reached.get):
             before = self.steps
             self.count(run)
             self._tick_off(run)

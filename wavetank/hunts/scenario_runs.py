@@ -95,11 +95,21 @@ class ScenarioRuns:
         self._skipped = self._new = 0
         self.walk_share = plan.walk_share
 
-    def runs(self, checker: Checker[Any], random: Random) -> Iterator[Run[Any]]:
-        """Yield runs. A later call, with fewer invariants, continues with the remaining seeds."""
+    def runs(
+        self,
+        checker: Checker[Any],
+        random: Random,
+        is_reached: Callable[[Any], object] = lambda target: False,
+    ) -> Iterator[Run[Any]]:
+        """Yield runs. A later call, with fewer invariants, continues with the remaining seeds.
+
+        They do not look for a coverage target that ``is_reached``.
+        """
         if self._seeds is None:
             self._seeds = iter(self._ordered_seeds(random))
-        search = ScenarioSearch(checker, random, adapt=self._plan.adapt, covering=self._covering)
+        search = ScenarioSearch(
+            checker, random, adapt=self._plan.adapt, covering=self._covering, is_reached=is_reached
+        )
         for seed in self._seeds:
             self.walk_share = _walk_share(self._plan, seed)
             yield from self._noted(self._play_seed(search, seed))
@@ -111,7 +121,7 @@ class ScenarioRuns:
         self._probes.clear_caches()  # so that the feedback does not depend on earlier work
         forget_initial_states()
         search = ScenarioSearch(
-            checker, random, self._probes.take, self._plan.adapt, covering=self._covering
+            checker, random, self._probes.take, self._plan.adapt, (), self._covering, is_reached
         )
         search.offer(shipped_seeds())
         for run in self._noted(search.explore()):

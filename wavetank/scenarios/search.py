@@ -99,6 +99,7 @@ class ScenarioSearch:
     - ``adapt``: applies the user's settings to a configuration, or returns None to skip it.
     - ``subjects``: the subjects to generate; empty for all, and for variants and templates too.
     - ``covering``: the combinations that earlier scenarios have covered; it is added to.
+    - ``is_reached``: whether a coverage target has been reached, so that no run needs to seek it.
     """
 
     def __init__(
@@ -109,12 +110,13 @@ class ScenarioSearch:
         adapt: Callable[[Any], Any] = lambda config: config,
         subjects: Sequence[str] = (),
         covering: Covering | None = None,
+        is_reached: Callable[[Any], object] = lambda target: False,
     ) -> None:
         self.covering = covering or Covering()
         self.seen: set[Hashable] = set()
         self.rejected: Counter[str] = Counter()
         self._checker, self._random, self._adapt = checker, random, adapt
-        self._take_conditions = take_conditions
+        self._take_conditions, self._is_reached = take_conditions, is_reached
         self._yields = dict.fromkeys(subjects or all_subjects(), 1.0)
         self._has_prepared = not subjects
         self._kept: list[_Kept] = []
@@ -169,6 +171,7 @@ class ScenarioSearch:
         except ValueError as error:  # the API server rejects one of the objects
             self.rejected[str(error)] += 1
             return None
+        run.skip_targets(self._is_reached)
         return _Position(Player(run, evolve(cluster, config=run.config)), self._features())
 
     def _features(self) -> frozenset[Hashable]:
