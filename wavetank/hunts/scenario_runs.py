@@ -40,6 +40,7 @@ class ScenarioPlan:
     - ``postpones_walks``: no walks come between the seeds of the first tier.
     - ``ends_with_seeds``: a task that has seeds ends after them, instead of after some steps.
     - ``covered``: the combinations that earlier tasks have covered.
+    - ``on_violation``: called with each scenario that violates an invariant.
     """
 
     adapt: Callable[[Any], Any]
@@ -48,6 +49,7 @@ class ScenarioPlan:
     postpones_walks: bool = False
     ends_with_seeds: bool = False
     covered: frozenset[Combination] = frozenset()
+    on_violation: Callable[[Outcome], None] | None = None
 
     @property
     def has_slice(self) -> bool:
@@ -155,6 +157,8 @@ class ScenarioRuns:
 
     def _noted(self, outcomes: Iterable[Outcome]) -> Iterator[Run[Any]]:
         for self._last in outcomes:
+            if self._plan.on_violation and self._last.run.findings:
+                self._plan.on_violation(self._last)
             yield self._last.run
 
     def _ordered_seeds(self, random: Random) -> Sequence[Scenario]:

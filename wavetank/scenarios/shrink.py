@@ -28,7 +28,14 @@ def shrink_scenario(
     adapt: Callable[[Any], Any] = lambda config: config,
     enough: Callable[[], bool] = lambda: False,
 ) -> Run[ControlPlane]:
-    """Return the run of a scenario from which no command or choice can be removed.
+    """Return the run of :func:`simplest_outcome`."""
+    return simplest_outcome(failed, adapt, enough).run
+
+
+def simplest_outcome(
+    failed: Outcome, adapt: Callable[[Any], Any], enough: Callable[[], bool]
+) -> Outcome:
+    """Return the outcome of a scenario from which no command or choice can be removed.
 
     The same invariant is violated with the same verdict. ``enough`` ends the attempts early.
     """
@@ -38,7 +45,7 @@ def shrink_scenario(
     while True:
         for candidate, change in simpler_scenarios(best.scenario):
             if enough():
-                return best.run
+                return best
             if change not in tried:
                 tried.add(change)
                 outcome = search.play(candidate)
@@ -46,7 +53,7 @@ def shrink_scenario(
                     best = outcome
                     break
         else:
-            return best.run
+            return best
 
 
 def _failure(run: Run[ControlPlane]) -> tuple[str, str] | None:
