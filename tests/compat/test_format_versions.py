@@ -66,7 +66,8 @@ def test_the_old_configuration_and_script_open_whole():
 
 @pytest.mark.parametrize("name", READERS)
 @pytest.mark.parametrize(
-    "version, message", [(9, "needs a newer wavetank"), ("true", "expected a number")]
+    "version, message",
+    [(9, "needs a newer wavetank"), ("true", "expected a number"), ('"1"', "remove the quotes")],
 )
 def test_another_version_is_rejected(name, version, message, tmp_path):
     old, read = READERS[name]
@@ -80,6 +81,13 @@ def test_a_newer_corpus_is_not_overwritten(tmp_path):
     with pytest.raises(BadInput):
         write_corpus(tmp_path, read_corpus(CORPUS.parent, "raft"))
     assert path.read_bytes() == before
+
+
+def test_a_newer_history_is_rejected_as_a_json_array(tmp_path):
+    path = with_version(HISTORY, tmp_path, 9)
+    path.write_text(f"[{','.join(path.read_text().splitlines())}]")
+    with pytest.raises(BadInput, match="needs a newer wavetank"):
+        read_history(path)
 
 
 def test_another_tools_version_field_is_not_a_format_version(tmp_path):

@@ -83,9 +83,9 @@ def read_text(path: Path) -> str:
 
 def _check_version(text: str, where: str) -> None:
     """Other tools' events may have a ``version`` field of their own, so ``format`` must match."""
-    if JSON_OBJECT.match(text := text.lstrip()):
+    if JSON_ARRAY.match(text) or JSON_OBJECT.match(text.lstrip()):
         with suppress(ValueError, RecursionError):  # the parser reports these, with the line
-            first, _ = json.JSONDecoder().raw_decode(text)
+            first, _ = json.JSONDecoder().raw_decode(text, text.index("{"))
             if first.get("format") == HISTORY_FORMAT:
                 check_format_version(first.get("version", UNVERSIONED), HISTORY_VERSION, where)
 

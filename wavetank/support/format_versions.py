@@ -12,6 +12,8 @@ def check_format_version(version: object, newest: int, where: str) -> None:
     """Raise ``BadInput`` unless ``version`` is from 1 to ``newest``. ``where`` is its location."""
     if type(version) is not int or version < 1:
         found = short_repr(version)
+        if isinstance(version, str) and version.isdigit():
+            found += "; remove the quotes"
         raise BadInput(f"{where}: version: expected a number such as {newest}, found {found}")
     if version > newest:
         raise BadInput(
