@@ -82,7 +82,8 @@ $(PROGRAMS)/.ready:
 	@if command -v micromamba >/dev/null 2>&1; then \
 	  echo "Installing Go, helm and Kubernetes 1.34.3 into $(PROGRAMS)" && \
 	  micromamba create --yes --quiet --prefix "$(abspath $(PROGRAMS))" \
-	    --override-channels --channel conda-forge go-nocgo kubernetes-helm kubernetes-server=1.34.3 && \
+	    --override-channels --channel conda-forge \
+	    go-nocgo kubernetes-helm=4.2.0 kubernetes-server=1.34.3 && \
 	  touch $@; \
 	else \
 	  echo "micromamba not found: not installing Go, helm, kube-scheduler and kube-controller-manager"; \

@@ -14,7 +14,7 @@ concurrency:
 
 jobs:
   ci:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04 # has Chromium and npm
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4
@@ -24,6 +24,8 @@ jobs:
           cache: pip
           cache-dependency-path: requirements-dev.txt
       - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, helm, actionlint and the newest Python
+      - name: Allow user namespaces, or the tests of operator isolation are skipped
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Lint, build the site, and test on the pinned, lowest and newest versions
         run: .ci/run
       - uses: actions/upload-artifact@v4
