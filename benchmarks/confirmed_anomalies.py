@@ -30,6 +30,9 @@ SAMPLE = (
 
 FIXED_BUGS = ("B4", "C2", "C7", "D2", "F1", "G3", "I1", "T1", "T3", "T6")
 
+UNRECORDED = (*FIXED_BUGS, "B17")
+"""B17 needs a clock that is behind the API server's, so its verdict is from ``real_defects``."""
+
 
 def main() -> int:
     """Print each verdict and the totals. Return 1 if a fixed bug is confirmed."""
@@ -52,7 +55,7 @@ def main() -> int:
             print(name, f"{seconds:.1f} CPU-s:", *result.describe()[:4], flush=True)
     if options.record:
         rows = {(e.id, e.release): e.verdict for e in read_confirmations(CONFIRMATIONS_FILE)}
-        rows |= {(n, e.release): e.verdict.value for n, e in results.items() if n not in FIXED_BUGS}
+        rows |= {(n, e.release): e.verdict.value for n, e in results.items() if n not in UNRECORDED}
         lines = (
             f"{name},{verdict},{version}\n" for (name, version), verdict in sorted(rows.items())
         )

@@ -27,6 +27,10 @@ def test_every_shipped_row_is_about_one_anomaly_and_release():
     assert len({(each.id, each.release) for each in rows}) == len(rows)
 
 
+def test_the_release_of_a_raft_anomaly_is_etcds():
+    assert describe_confirmation(defect_named("W5")) == "confirmed on etcd 3.5.1, 3.5.30"
+
+
 def test_only_the_verdict_confirmed_reads_as_confirmed(recorded):
     recorded("B2,confirmed,1.32.2", "B2,confirmed,1.34.3", "B9,same outcome,1.34.3")
     assert [describe_confirmation(defect_named(name)) for name in ("B2", "B9", "B8", "B1")] == [

@@ -1,6 +1,8 @@
-"""What ``wavetank confirm`` found for each anomaly on real binaries.
+"""Whether real binaries show each anomaly.
 
 ``confirmations.csv`` has one row for each anomaly and release, as in ``B9,confirmed,1.34.3``.
+The verdicts are those of ``wavetank confirm``, except that ``benchmarks/real_defects`` shows B17,
+and ``wavetank live`` the anomalies of Raft and etcd, whose releases are etcd's.
 """
 
 from __future__ import annotations
@@ -51,7 +53,8 @@ def describe_confirmation(defect: Defect) -> str:
     rows = confirmations_of(defect)
     releases = ", ".join(each.release for each in rows if each.verdict == "confirmed")
     others = "; ".join(f"{e.release}: {e.verdict}" for e in rows if e.verdict != "confirmed")
-    text = f"confirmed on release {releases}" if releases else "not confirmed on real binaries"
+    program = "etcd" if defect.layer in ("raft", "etcd") else "release"
+    text = f"confirmed on {program} {releases}" if releases else "not confirmed on real binaries"
     return f"{text} ({others})" if others else text
 
 
