@@ -71,7 +71,7 @@ COMMANDS = {
     "whatif": Command("whatif", "Predict a drain, an upgrade or a zone failure"),
     "hunt": Command("hunt", "Run random simulations until an invariant is violated"),
     "explore": Command("explore", "Model-check a small configuration exhaustively"),
-    "prove": Command("prove", "Prove the core invariants for systems of any size"),
+    "prove": Command("prove", "Prove abstract versions of the core invariants"),
     "bench": Command("bench", "Measure how well injected bugs and mutants are detected"),
     "replay": Command("replay", "Replay saved traces step by step"),
     "show": Command("show", "Write a trace as a self-contained HTML page"),
