@@ -305,6 +305,7 @@ def test_a_renamed_key_fails_if_its_file_is_still_named(mount, argument, code, j
     assert result[:2] == (code, {"upgrade-removes-used-object": "error"} if code else {})
 
 
+@pytest.mark.slow
 def test_a_synced_secret_exists_only_while_its_volume_is_mounted(run):
     spec = {"secretObjects": [{"secretName": "db", "data": [{"key": "a"}]}]}
     source = obj("SecretProviderClass", "vault", "secrets-store.csi.x-k8s.io/v1", spec=spec)

@@ -45,6 +45,7 @@ def test_what_is_broken_is_named_with_its_reason(capsys, tmp_path, name, cause, 
     assert causes[cause]["suggestion"]
 
 
+@pytest.mark.slow
 def test_no_nodes_is_bad_input_for_feasible_and_made_up_for_check(capsys) -> None:
     alone = str(EXAMPLES / "port" / "harbour.yaml")
     assert main(["feasible", alone]) == 2

@@ -243,6 +243,7 @@ def test_a_cluster_has_more_classes_than_the_manifests(tmp_path, named) -> None:
     assert not day_of(tmp_path, CLAIMS % named).outcomes
 
 
+@pytest.mark.slow
 def test_how_many_nodes_there_are_is_not_known_without_them(tmp_path) -> None:
     """Three pods that keep apart, in three generated zones: a fourth may well be there."""
     term = "{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: shop}}}"

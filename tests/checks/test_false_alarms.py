@@ -46,6 +46,7 @@ def spread(**more):
     return {"topologySpreadConstraints": [rule]}
 
 
+@pytest.mark.slow
 def test_the_advice_for_a_spread_over_a_drained_node_works(checked):
     first, *_ = checked(*NODES, workload(replicas=3, pod=spread()))
     assert "nodeTaintsPolicy: Honor" in first.suggestion

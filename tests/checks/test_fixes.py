@@ -152,6 +152,7 @@ def test_a_hook_waits_only_for_its_own_release(owner, is_stuck, tmp_path):
     assert ("upgrade-hook-stuck" in [each.type.id for each in found]) == is_stuck
 
 
+@pytest.mark.slow
 def test_a_name_is_neither_a_log_command_nor_a_link(tmp_path, capsys):
     role = {"kind": "Role", "name": "x\n::error::a ##[error]b [link](mailto:x) {0}"}
     binding = obj("RoleBinding", "b", "rbac.authorization.k8s.io/v1", roleRef=role)

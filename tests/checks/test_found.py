@@ -250,6 +250,7 @@ OLD = """{apiVersion: apps.openshift.io/v1, kind: DeploymentConfig, metadata: {n
   spec: {template: {spec: {containers: [{name: web, image: web}]}}}}"""
 
 
+@pytest.mark.slow
 def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
     tmp_path: Path, capsys
 ) -> None:

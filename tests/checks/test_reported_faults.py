@@ -90,6 +90,7 @@ def test_correct_manifests_have_no_finding(check, name):
     assert check(name) == (0, {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["chart-advice-leads-in-a-circle", "chart-spare-budget"])
 def test_routine_findings_are_notes(check, name):
     code, found = check(name)

@@ -37,6 +37,7 @@ spec:
 """
 
 
+@pytest.mark.slow
 def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))
@@ -55,6 +56,7 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     assert "no longer exists" in told[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("container", "pod", "suggestion"),
     [

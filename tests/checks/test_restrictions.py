@@ -64,6 +64,7 @@ def test_faults_alone_make_the_same_runs_as_in_release_c07ea808(manifest) -> Non
     assert (new.result.episodes, new.result.steps) == (old.result.episodes, old.result.steps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("other", [{"start_converged": True}, {"user_operations": ["rollout"]}])
 def test_faults_with_another_restriction_make_heartbeats_timely(manifest, other) -> None:
     options = HuntOptions(restrictions=Restrictions(faults={}, **other))

@@ -58,6 +58,7 @@ def test_review(name, tmp_path):
     assert [each.type.id for each in found] == [expected] * bool(expected)
 
 
+@pytest.mark.slow
 def test_the_fix_for_a_claim_template_fits_the_changed_field(tmp_path):
     labelled = stateful()
     labelled["spec"]["volumeClaimTemplates"][0]["metadata"]["labels"] = {"team": "a"}

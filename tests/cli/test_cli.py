@@ -198,6 +198,7 @@ def member_2_never_leads(group):
 """
 
 
+@pytest.mark.slow
 def test_an_own_invariant_is_asked_and_its_trace_says_what_it_needs(
     wavetank: Callable[..., Done], folder: Path
 ) -> None:

@@ -66,6 +66,7 @@ def test_a_budget_counts_from_where_the_old_search_stopped(resume):
     assert (rest["resumed"], rest["worlds"], rest["steps"]) == (result["worlds"], 589, 1322)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments, difference",
     [

@@ -99,6 +99,7 @@ def taken(probes):
     return {f"{goal.text}: {goal.outcome}" for goal in goals if goal.outcome != "entered"}
 
 
+@pytest.mark.slow
 def test_fast_mode_records_each_evaluated_condition_since_the_last_take(sample):
     with record() as probes:
         for _ in range(2):

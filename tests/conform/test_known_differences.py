@@ -24,6 +24,7 @@ def test_every_cause_describes_both_sides_and_names_existing_recordings():
         assert cause["recordings"] and cause["recordings"].keys() <= set(NAMES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [each for each in NAMES if each.startswith("fresh/")])
 def test_a_sample_of_each_fresh_recording_differs_only_as_listed(name):
     pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")

@@ -76,6 +76,7 @@ def test_every_driver_obeys(driver):
     assert not forbidden(kinds)
 
 
+@pytest.mark.slow
 def test_worker_processes_obey(capsys):
     words = "hunt examples/port --faults crash_node --user-operations scale --steps 200 --jobs 1"
     assert main([*words.split(), "--no-save", "--format", "json"]) == 0

@@ -55,6 +55,7 @@ def applications(draw):
     return draw(st.permutations([draw(workloads("web", SCALABLE)), *others]))
 
 
+@pytest.mark.slow
 @settings(max_examples=EXAMPLES)
 @given(policies(), applications(), st.integers(0, 6))
 def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, replicas):

@@ -41,6 +41,7 @@ def test_equal_maps_are_equal_hash_equal_and_iterate_alike(entries, random) -> N
     assert list(one_by_one.items()) == list(at_once.items()) == sorted(entries.items())
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(ENTRIES, KEYS, st.integers())
 def test_it_agrees_with_dict_and_never_changes(entries, key, value) -> None:
@@ -98,6 +99,7 @@ def test_views_and_look_ups(entries, key) -> None:
     assert repr(made) == f"FrozenMap({dict(sorted(entries.items()))!r})"
 
 
+@pytest.mark.slow
 def test_a_history_of_changes_leaves_no_trace() -> None:
     """Whatever was set and discarded on the way: equal to the map made at once, hash and all."""
 

@@ -163,6 +163,7 @@ def test_exec_needs_a_pod_a_container_and_an_upgrade():
     assert call(tank, "POST", EXEC, **spdy, **{"impersonate-user": "bob"}).code == 403
 
 
+@pytest.mark.slow
 def test_a_command_whose_input_stays_open_runs_in_the_end():
     mock_exec("db-*")(database)
     tank, sent = simulation(), []

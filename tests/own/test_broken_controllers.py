@@ -34,6 +34,7 @@ BROKEN = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("body", "said"), BROKEN.values(), ids=BROKEN)
 def test_it_is_told_once_and_check_ends(
     wavetank: Callable[..., Any],

@@ -94,6 +94,7 @@ def pytest_unconfigure(config):
 """
 
 
+@pytest.mark.slow
 def test_the_plugin_costs_a_foreign_run_nothing(site: Path, project: Path) -> None:
     """Its modules are those of the plugin itself, and of nothing that is heavy."""
     (project / "conftest.py").write_text(LOADED)

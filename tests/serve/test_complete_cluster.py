@@ -74,6 +74,7 @@ def test_a_pod_waits_for_its_claim_and_events_say_why(client):
     assert client.phase("pods/missing") == "Running"
 
 
+@pytest.mark.slow
 def test_an_ephemeral_volume_gets_a_claim_that_goes_with_its_pod(client):
     for name, spec in (("good", CLAIM), ("bad", CLAIM | {"storageClassName": "typo"})):
         volume = {"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}
@@ -84,6 +85,7 @@ def test_an_ephemeral_volume_gets_a_claim_that_goes_with_its_pod(client):
     assert client.names("persistentvolumeclaims") == ["bad-tmp"]
 
 
+@pytest.mark.slow
 def test_pods_that_wait_for_a_volume_on_their_node_are_no_violation(client):
     client.create("persistentvolumeclaims", "data", spec=CLAIM)
     client.create("pods", "holder", spec=using("data") | {"nodeName": "n1"})

@@ -41,6 +41,7 @@ def used() -> Session:
     return session
 
 
+@pytest.mark.slow
 def test_a_session_is_read_back_from_its_trace_and_ends_in_the_same_state() -> None:
     session = used()
     again = load_trace(dump_trace(session.trace()), "session.json")

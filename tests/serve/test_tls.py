@@ -60,6 +60,7 @@ def test_a_foreign_host_or_origin_is_refused(cluster, headers, code):
     assert ask(cluster, "POST", f"{MAPS}?dryRun=All", note, **headers)[0] == code
 
 
+@pytest.mark.slow
 def test_a_token_decides_who_may_do_what(secure):
     admin, robot = bearer(secure.token), bearer(secure.token_for("default/robot"))
     assert ask(secure, "GET", "/version")[0] == 200

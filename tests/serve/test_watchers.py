@@ -10,6 +10,8 @@ from itertools import islice
 from random import Random
 from urllib.request import Request, urlopen
 
+import pytest
+
 from wavetank.serve import Cluster, serving
 
 NOTES = "/api/v1/namespaces/default/configmaps"
@@ -60,6 +62,7 @@ def test_watchers_that_die_while_others_write_leave_nothing_and_take_nothing() -
         stays.connection.close()
 
 
+@pytest.mark.slow
 def test_who_does_not_read_is_told_nothing_more_until_then_and_misses_nothing() -> None:
     written = [f"note-{number}" for number in range(10, 22)]
     with serving(time="manual") as cluster:

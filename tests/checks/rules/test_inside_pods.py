@@ -127,6 +127,7 @@ def on_host(name, kind="DaemonSet", **selector):
     return workload(listing(name, 9100), kind=kind, name=name, pod=pod)
 
 
+@pytest.mark.slow
 def test_host_ports_clash_on_any_nodes():
     clash = on_host("a"), on_host("b", "StatefulSet")
     assert {k: f.weight.value for k, f in findings(*clash).items()} == {

@@ -31,6 +31,7 @@ def interrupted_while_shrinking(hunted: str) -> Iterator[Callable[[HuntProgress]
     yield update
 
 
+@pytest.mark.slow
 def test_an_interrupt_while_shrinking_tells_and_saves(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -80,6 +81,7 @@ def interrupted_at_once(hunted: str) -> Iterator[Callable[[HuntProgress], None]]
     yield update
 
 
+@pytest.mark.slow
 def test_an_interrupt_before_anything_is_found_is_no_verdict(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -109,6 +111,7 @@ def test_where_to_save_is_tried_before_the_hunt(folder: Path, capsys: Printed) -
     assert main(["check", str(ROOT / "examples/port"), "--save", "README.md/x"]) == 2
 
 
+@pytest.mark.slow
 def test_a_budget_in_seconds_bounds_shrinking_too(folder: Path, capsys: Printed, timed_steps):
     assert main(["hunt", "--defect", "R6", "--budget", "20s", "--json", "--no-save"]) == 1
     assert 20 <= json.loads(capsys.readouterr().out)["seconds"] < 21

@@ -40,6 +40,7 @@ def test_workloads_that_are_not_run_are_no_green(tmp_path: Path, capsys: Printed
     assert "not modelled): DeploymentConfig.apps.openshift.io (1)" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_a_defect_that_is_not_found_is_missed(folder: Path, capsys: Printed) -> None:
     assert main(["hunt", "--defect", "E10", "--budget", "200"]) == 3
     out = capsys.readouterr().out

@@ -78,6 +78,7 @@ def register_histories(draw):
     return operations
 
 
+@pytest.mark.slow
 @given(register_histories())
 def test_the_verdict_is_that_of_trying_every_order(operations) -> None:
     verdict = check_linearizability(operations, REGISTER_SPEC)

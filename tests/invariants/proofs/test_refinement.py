@@ -88,6 +88,7 @@ def test_a_raft_bug_is_named_by_the_guard_that_it_violates(module, function, wro
     assert evidence in trace.evidence[0]
 
 
+@pytest.mark.slow
 def test_a_membership_change_is_counted_as_not_covered(capsys):
     command = ["hunt", "--variant", "membership", "--refine", "--steps", "500", "--no-save"]
     assert main([*command, "--json"]) == 0
@@ -116,6 +117,7 @@ def test_explore_checks_every_transition(capsys):
     assert main(["explore", "--defect", "R2", "--invariant", "refines_raft", "--no-save"]) == 1
 
 
+@pytest.mark.slow
 def test_a_machine_refines_when_asked():
     class Clean(RaftMachine):
         refine = True
@@ -144,6 +146,7 @@ def test_refinement_changes_no_action():
     assert not plain.refinement
 
 
+@pytest.mark.slow
 def test_a_plain_hunt_imports_neither_z3_nor_a_proof():
     code = (
         "import sys; from wavetank.cli import main; main(['hunt', '--plain', '--steps', '20']);"

@@ -94,6 +94,7 @@ def test_a_finding_names_its_environments_and_is_accepted_in_one(check):
     assert "checked 2 workloads in 2 environments" in out
 
 
+@pytest.mark.slow
 def test_equal_workloads_are_simulated_once(check):
     once = json.loads(check({"a/shop.yaml": shop()}, "--format=json")[1])
     twice = json.loads(check({"b/shop.yaml": shop()}, "--format=json")[1])

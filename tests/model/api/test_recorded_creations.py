@@ -86,6 +86,7 @@ def test_what_is_created_has_the_defaults_that_the_real_one_has() -> None:
     assert not {path: n for path, n in found.items() if path not in OTHERS}
 
 
+@pytest.mark.slow
 def test_what_is_refused_is_refused_for_the_same_causes_and_the_rest_is_taken() -> None:
     agreed = 0
     for obj, answer in creations():

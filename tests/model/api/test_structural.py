@@ -135,6 +135,7 @@ def test_an_update_is_blamed_for_nothing_that_a_new_object_would_not_be(
     assert not list(check(new, root, "", new))
 
 
+@pytest.mark.slow
 @given(ROOTS)
 def test_what_is_there_by_default_keeps_to_the_schema(root: dict[str, Any]) -> None:
     assert not list(schemas(defined(root)))

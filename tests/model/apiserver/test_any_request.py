@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -52,6 +53,7 @@ def somewhere_else(draw: st.DrawFn, value: Any) -> Any:
     return draw(ANYTHING)
 
 
+@pytest.mark.slow
 @given(st.data())
 @settings(max_examples=60, deadline=None)
 def test_every_request_has_an_answer(data: st.DataObject) -> None:

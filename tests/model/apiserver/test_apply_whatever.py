@@ -89,6 +89,7 @@ def test_without_force_an_apply_changes_no_value_that_others_own(steps: list[Any
         live = result
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(STEPS)
 def test_field_sets_travel_as_json(steps: list[Any]) -> None:

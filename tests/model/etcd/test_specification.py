@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 
 from wavetank.conform.etcd.sequences import sequences
@@ -20,6 +21,7 @@ def is_asked_in_worlds(request: Any) -> bool:
     return isinstance(request, SPECIFIED_REQUESTS) and not why_ill_formed(request)
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(sequences())
 def test_both_answer_and_change_alike(steps: list[Any]) -> None:

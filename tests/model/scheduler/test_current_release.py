@@ -1,5 +1,7 @@
 """The current profile against kube-scheduler 1.34.3: 400 pods, eight nodes, three profiles."""
 
+import pytest
+
 from tests.paths import TESTS
 from wavetank.conform.json_lines import read_json_lines
 from wavetank.conform.scheduler.placement_log import differences
@@ -7,6 +9,7 @@ from wavetank.conform.scheduler.placement_log import differences
 RECORDING = TESTS / "conform/recorded/scheduler_1.34.jsonl.gz"
 
 
+@pytest.mark.slow
 def test_nodes_scores_and_messages_are_the_real_ones() -> None:
     ((_, recorded),) = read_json_lines(RECORDING, "a recording")
     assert list(differences(recorded)) == []

@@ -165,6 +165,7 @@ def test_of_several_new_entries_part_is_some_and_not_all(disk: Disk) -> None:
         assert left == disk.synced
 
 
+@pytest.mark.slow
 @MANY
 @given(disks())
 def test_a_torn_entry_that_carries_something_is_not_there(disk: Disk) -> None:

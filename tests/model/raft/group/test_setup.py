@@ -62,6 +62,7 @@ CONFIGS = st.builds(
 # -- configurations ---------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(CONFIGS, st.booleans())
 def test_a_configuration_comes_back_from_a_file_as_it_was(config: RaftConfig, terse: bool) -> None:

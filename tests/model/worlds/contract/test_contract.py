@@ -97,6 +97,7 @@ def test_domains_only_grow_at_their_end(layer: Model[Any]) -> None:
             before[rule.name] = now
 
 
+@pytest.mark.slow
 def test_equal_worlds_hash_and_digest_alike(layer: Model[Any]) -> None:
     once = list(random_worlds(layer, walks=2))
     again = list(random_worlds(layer, walks=2))

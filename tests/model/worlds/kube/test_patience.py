@@ -65,6 +65,7 @@ def without_deployment_controller(plane: Any) -> tuple[Action, ...]:
     return tuple(a for a in KUBE.calm(plane) if a != CatchUp("deployment-controller"))
 
 
+@pytest.mark.slow
 def test_a_rollout_that_never_completes_is_told_however_slow_it_may_be() -> None:
     world = rolled_out(slow(1, 100))
     stuck = evolve(KUBE, calm=without_deployment_controller)
