@@ -30,7 +30,7 @@ AFFINITY_RULES = placement.affinity_rules(WEB)
 SPREAD_RULES = placement.spread_rules(WEB)
 PREFERENCE_RULES = placement.preference_rules(WEB)
 
-_RULES = {
+RULES = {
     **placement.RESOURCE_RULES,
     **placement.PORT_RULES,
     **placement.NODE_RULES,
@@ -63,7 +63,7 @@ def pick_rules(choices: Choices, name: str, rules: Iterable[str], spec: Manifest
     options = tuple(rules)
     names = choices.pick(name, *("",) * (1 + len(options) // 2), *options)
     for each in filter(None, names.split("+")):
-        spec = placement.with_rule(spec, _RULES[each])
+        spec = placement.with_rule(spec, RULES[each])
     return spec
 
 

@@ -1,0 +1,90 @@
+"""The API fields, labels and annotations that the model's components read, found in their source.
+
+A field of the OpenAPI schema counts as read if its parent does, and the source names it: as an
+attribute where the model has one for it, and otherwise as a string. Names are not resolved to
+types, so the list errs on the long side. Validation and defaulting alone do not count. Nor does
+a status, which components write, unless a create request may set it.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+import typing
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+import wavetank.model
+from wavetank.model.api.codec import layout
+from wavetank.model.api.rows import KINDS
+from wavetank.model.api.schema import openapi
+
+COMPONENTS = ("controllers", "scheduler", "kubelet", "machines", "services", "apiserver/admission")
+
+_NOT_ACCESSORS = re.compile(
+    r"validation|rules|defaults|conversion|rows|kind|gates|hints|queries|codec|causes|time"
+)
+"""Matches the modules of ``api/`` through which components do not read objects."""
+
+_WELL_KNOWN = re.compile(r"([\w.-]+\.)?(kubernetes|k8s)\.io/[\w.-]+")
+
+
+@cache
+def _names() -> tuple[set[str], set[str]]:
+    """Return the attributes and the strings in the source."""
+    root = Path(wavetank.model.__file__).parent
+    files = [path for each in COMPONENTS for path in (root / each).rglob("*.py")]
+    files += [path for path in root.glob("api/*.py") if not _NOT_ACCESSORS.search(path.name)]
+    attributes, strings = set(), set()
+    for path in (*files, root / "apiserver/eviction.py"):
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+            if isinstance(node, ast.Attribute):
+                attributes.add(node.attr)
+            elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+                strings.add(node.value)
+    return attributes, strings
+
+
+def well_known_keys() -> set[str]:
+    """Return the labels, annotations, taints and finalizers in Kubernetes's own domains."""
+    return {each for each in _names()[1] if _WELL_KNOWN.fullmatch(each) and "/v1" not in each}
+
+
+def struct_of(kind: str) -> str:
+    return openapi.struct_of(KINDS[kind].api_version, kind) or ""
+
+
+def field_name(struct: str, key: str) -> str:
+    return f"{struct.rpartition('/')[2]}.{key}"
+
+
+def read_fields(kind: str) -> dict[str, openapi.Field]:
+    """Return the fields of a kind that are read, by names such as ``JobSpec.parallelism``."""
+    return dict(_read(struct_of(kind), KINDS[kind].cls, KINDS[kind].keeps_status))
+
+
+@cache
+def _read(struct: str, cls: Any, has_status: bool) -> list[tuple[str, openapi.Field]]:
+    attributes, strings = _names()
+    slots = {slot.key: slot.name for slot in layout(cls)} if cls else {}
+    hints = typing.get_type_hints(cls) if cls else {}
+    fields, found = openapi.struct(struct), []
+    skipped = ("kind", "apiVersion", "" if has_status else "status") * ("metadata" in fields)
+    for key, field in fields.items():
+        if key not in skipped and (slots[key] in attributes if key in slots else key in strings):
+            found.append((field_name(struct, key), field))
+            if "/" in field.type:
+                inner = next(_classes(hints.get(slots.get(key, ""))), None)
+                found += _read(field.type.lstrip("[]{}"), inner, False)
+    return found
+
+
+def _classes(hint: Any) -> Iterator[type]:
+    if isinstance(hint, type) and attrs.has(hint):
+        yield hint
+    for each in typing.get_args(hint):
+        yield from _classes(each)
