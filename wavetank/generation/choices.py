@@ -39,11 +39,11 @@ class Choices:
     def __init__(self, recipe: Recipe, source: Source = simplest) -> None:
         self.taken: dict[str, Scalar] = {}
         self.options: dict[str, Sequence[Scalar]] = {}
-        self._given, self._source, self._prefix = recipe, source, ""
+        self.given, self._source, self._prefix = recipe, source, ""
 
     def within(self, scope: str) -> Choices:
         """Return a view whose choices are named ``scope.name``."""
-        view = Choices(self._given, self._source)
+        view = Choices(self.given, self._source)
         view.taken, view.options, view._prefix = self.taken, self.options, f"{self._prefix}{scope}."
         return view
 
@@ -55,7 +55,7 @@ class Choices:
         name = self._prefix + name
         if name not in self.taken:
             self.options[name] = options
-            given = self._given
+            given = self.given
             self.taken[name] = given[name] if name in given else self._source(name, options)
         return self.taken[name]
 

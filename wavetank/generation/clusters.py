@@ -1,17 +1,10 @@
-"""Whole generated clusters, each with the edits that users may make to it.
-
-An edit is the same recipe with one choice changed, written ``web.paused=true``. The objects that
-differ become manifests that users may apply, and the original manifests edit them back. Any field
-that the generator varies can thus be edited, and the API server decides whether it is mutable.
-"""
+"""Whole generated clusters, each with the edits that users may make to it."""
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from random import Random
-from typing import Any
 
 from attrs import field, frozen
 
@@ -26,27 +19,16 @@ from wavetank.generation.choices import (
 )
 from wavetank.generation.control_plane import add_control_plane
 from wavetank.generation.devices import REAL_SUBJECTS
-from wavetank.generation.draft import Draft, Manifest, identity
+from wavetank.generation.draft import Draft, identity
+from wavetank.generation.edits import EDITS as EDITS
+from wavetank.generation.edits import Edit, add_edits, object_name
 from wavetank.generation.literal_clusters import literal_draft
 from wavetank.generation.subjects import Subject, all_subjects
+from wavetank.generation.variations.apply import add_variations
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Apply, DeleteObject
-from wavetank.model.world import Action
 from wavetank.variants.kube import VARIANTS
 from wavetank.variants.kube_swarm import load_subjects, random_config
-
-EDITS = ("edit1", "edit2", "edit3")
-"""The names of the choices that select edits."""
-
-_NOT_EDITED = ("subject", "nodes.", "plane.")
-
-
-@frozen
-class Edit:
-    """The user operations that ``make`` an edit, and those that ``revert`` it."""
-
-    make: tuple[Action, ...]
-    revert: tuple[Action, ...]
 
 
 @frozen(eq=False)
@@ -91,29 +73,17 @@ def _literal_cluster(recipe: Recipe) -> Cluster:
     edits = {}
     for number, key in enumerate(map(identity, draft.later), 1):
         versions[key] += 1
-        name = _name(key) + (f"#{versions[key]}" if versions[key] > 1 else "")
-        edits[number] = Edit((Apply(name),), (DeleteObject(_name(key)),))
+        name = object_name(key) + (f"#{versions[key]}" if versions[key] > 1 else "")
+        edits[number] = Edit((Apply(name),), (DeleteObject(object_name(key)),))
     return Cluster(draft.to_config(), recipe, edits=edits)
 
 
 def build_with(subject: Subject, choices: Choices) -> Cluster:
     """Build a cluster and its edits with one subject."""
     draft = _draft(subject, choices)
-    taken, candidates = dict(choices.taken), _edit_candidates(choices)
-    drafts: dict[int, Draft] = {}
-    for number, name in enumerate(EDITS, 1):
-        if edit := choices.pick(name, None, *candidates):
-            drafts[number] = _draft(subject, Choices(taken | _parse_edit(str(edit))))
-    original = list(draft.objects)
-    edits = {number: _merge_edit(draft, original, other) for number, other in drafts.items()}
-    return Cluster(
-        draft.to_config(),
-        choices.recipe,
-        choices.taken,
-        choices.options,
-        {number: edit for number, edit in edits.items() if edit.make},
-        draft.emphasis,
-    )
+    edits = add_edits(choices, draft, lambda recipe: _draft(subject, Choices(recipe), False))
+    config = draft.to_config()
+    return Cluster(config, choices.recipe, choices.taken, choices.options, edits, draft.emphasis)
 
 
 def random_cluster(random: Random, subject: str = "") -> Cluster:
@@ -141,54 +111,9 @@ def prepared_recipes(random: Random) -> list[Recipe]:
     return variants + [{"template": t, "seed": random.getrandbits(16)} for t in load_subjects()]
 
 
-def _draft(subject: Subject, choices: Choices) -> Draft:
+def _draft(subject: Subject, choices: Choices, offers_variations: bool = True) -> Draft:
     draft = Draft()
     subject(choices, draft)
+    add_variations(choices, draft, offers_variations)
     add_control_plane(choices, draft)
     return draft
-
-
-def _edit_candidates(choices: Choices) -> list[str]:
-    return [
-        f"{name}={json.dumps(option)}"
-        for name, options in choices.options.items()
-        if not name.startswith(_NOT_EDITED)
-        for option in dict.fromkeys(options)
-        if not is_same(option, choices.taken[name])
-    ]
-
-
-def _parse_edit(edit: str) -> dict[str, Any]:
-    """Parse ``name=value``, or several joined by `` & ``. A value is JSON, or else plain text."""
-    changes = {}
-    for name, _, text in (each.partition("=") for each in edit.split(" & ")):
-        try:
-            changes[name] = json.loads(text)
-        except ValueError:
-            changes[name] = text
-    return changes
-
-
-def _merge_edit(draft: Draft, original: list[Manifest], edited: Draft) -> Edit:
-    """Add to ``draft`` the manifests in which ``edited`` differs, and what they need to run."""
-    before = {identity(each): each for each in original}
-    after = {identity(each): each for each in edited.objects}
-    make: list[Action] = []
-    revert: list[Action] = []
-    for key, wanted in after.items():
-        if wanted != before.get(key):
-            draft.later.append(wanted)
-            versions = Counter(map(identity, (*draft.objects, *draft.later)))[key]
-            make.append(Apply(_name(key) + (f"#{versions}" if versions > 1 else "")))
-            revert.append((Apply if key in before else DeleteObject)(_name(key)))
-    for key in (each for each in before if each not in after):
-        make.append(DeleteObject(_name(key)))
-        revert.append(Apply(_name(key)))
-    draft.controllers |= edited.controllers
-    draft.behaviours = edited.behaviours | draft.behaviours
-    return Edit(tuple(make), tuple(revert))
-
-
-def _name(key: tuple[str, str, str]) -> str:
-    kind, namespace, name = key
-    return f"{kind} {namespace}/{name}" if namespace else f"{kind} {name}"

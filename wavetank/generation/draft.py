@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, TypeAlias
 
-from attrs import define, field
+from attrs import asdict, define, field
 
 from wavetank.model.api.codec import decode, filled
 from wavetank.model.api.rows import KINDS
@@ -73,6 +73,13 @@ def without_nulls(data: Any) -> Any:
     return data
 
 
+def copied(data: Any) -> Any:
+    """Return a copy of JSON data in which no two parts are the same object."""
+    if isinstance(data, dict):
+        return {key: copied(value) for key, value in data.items()}
+    return type(data)(map(copied, data)) if isinstance(data, list | tuple) else data
+
+
 def merged(base: Any, more: Any) -> Any:
     """Return JSON data with ``more`` added: objects are merged, and lists are concatenated."""
     if isinstance(base, dict) and isinstance(more, dict):
@@ -94,6 +101,7 @@ class Draft:
     - ``later``: manifests that users may apply during a run.
     - ``controllers``: components to run in addition to those that the kinds need.
     - ``omitted``: components that do not run even so.
+    - ``required``: components that also run if ``settings`` lists the controllers.
     - ``behaviours``: scripted container behaviour, by image.
     - ``faults``: the fault limits.
     - ``settings``: other fields of ``KubeConfig``.
@@ -108,6 +116,7 @@ class Draft:
     later: list[Manifest] = field(factory=list)
     controllers: set[str] = field(factory=set)
     omitted: set[str] = field(factory=set)
+    required: set[str] = field(factory=set, kw_only=True)
     behaviours: dict[str, Behaviour] = field(factory=dict)
     faults: dict[str, int] = field(factory=lambda: dict(FAULTS))
     settings: dict[str, Any] = field(factory=dict)
@@ -121,6 +130,10 @@ class Draft:
                 return each
         manifests.append(new)
         return new
+
+    def copy(self) -> Draft:
+        """Return a draft with collections of its own, which hold the same manifests."""
+        return Draft(**{name: each.copy() for name, each in asdict(self, recurse=False).items()})
 
     def extend(self, setting: str, *values: Any) -> None:
         """Add values to a field of ``KubeConfig`` that is a tuple, such as ``patches``."""
@@ -144,7 +157,11 @@ class Draft:
             "rare_wishes": True,
             "scales": (1, 2, 3, 0),
         }
-        return KubeConfig(**(fields | self.settings))
+        fields |= self.settings
+        if fields["controllers"]:
+            missing = self.required - self.omitted - set(fields["controllers"])
+            fields["controllers"] = (*fields["controllers"], *sorted(missing))
+        return KubeConfig(**fields)
 
 
 def identity(data: Manifest) -> tuple[str, str, str]:

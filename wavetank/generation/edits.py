@@ -166,5 +166,6 @@ def _merge(draft: Draft, original: list[Manifest], edited: Draft) -> Edit:
 
 
 def object_name(key: tuple[str, str, str]) -> str:
+    """Return the name by which user operations refer to an object."""
     kind, namespace, name = key
     return f"{kind} {namespace}/{name}" if namespace else f"{kind} {name}"

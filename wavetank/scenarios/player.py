@@ -39,6 +39,7 @@ import attrs
 from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.drivers.random_walk import draw_swarm_weights, run_episode
 from wavetank.generation.clusters import Cluster
+from wavetank.generation.edits import addressed
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -193,12 +194,12 @@ class Player:
     def _edit(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
             self._note("edit", edit_detail(self.cluster.recipe, int(number)))
-            self._perform(edit.make)
+            self._perform(addressed(edit.make, self.run.world))
 
     def _revert(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
             self._note("revert", edit_detail(self.cluster.recipe, int(number)))
-            self._perform(edit.revert)
+            self._perform(addressed(edit.revert, self.run.world))
 
     def _note(self, name: str, detail: str) -> None:
         self.met |= disturbances(self.run.world, name, detail)

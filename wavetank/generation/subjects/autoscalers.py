@@ -18,6 +18,9 @@ from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
 
 LOADS = (50, 100, 150, 300, 10, 55, 90, 105, 0, None)
 
+HUGE_LOADS = (50 * 2**31, 50 * 2**32 + 50)
+"""Loads whose replica count would wrap around in an int32: to a negative number, and to one."""
+
 _METRIC_NAMES = {
     "cpu": "cpu",
     "cpuAverage": "cpu",
@@ -95,7 +98,8 @@ def _add_loads(
     for name in names:
         carrier = scaler if name == "queue" else target
         annotations = carrier["metadata"].setdefault("annotations", {})
-        annotations[LOAD + name] = _quantity(name, choices.pick(f"load.{name}", *LOADS))
+        load = choices.pick(f"load.{name}", *LOADS, *HUGE_LOADS)
+        annotations[LOAD + name] = _quantity(name, load)
         changes = [(carrier["kind"], "default/web", LOAD, amount) for amount in LOADS]
         if name not in ("hits", "queue"):
             changes += [("Pod", "default/web-*", USAGE, amount) for amount in (10, 60, 200)]

@@ -37,7 +37,7 @@ _NUMBERS: Mapping[str, Any] = {
 _VALUES: Mapping[str, Mapping[str, Any]] = {
     "int32": _NUMBERS,
     "int64": _NUMBERS,
-    "int-or-string": {**_NUMBERS, "0%": "0%", "1%": "1%", "100%": "100%"},
+    "intstr": {**_NUMBERS, "0%": "0%", "1%": "1%", "100%": "100%"},
     "bool": {"opposite": lambda old: not old},
     "string": {"empty": "", "other": lambda old: f"{old or ''}x"},
     "quantity": {"0": "0", "tiny": "1m", "huge": "1P"},
