@@ -154,7 +154,8 @@ def _name(metadata: ObjectMeta, not_a_name: NameRule) -> Causes:
         yield Cause("metadata.name", INVALID, f"{metadata.name!r}: {why}")
     if metadata.generate_name and not (metadata.name and metadata.uid):
         prefix = metadata.generate_name
-        masked = prefix[:-1] + "a" if prefix.endswith("-") else prefix
+        # maskTrailingDash drops two characters, so that a name of any length can be a prefix.
+        masked = prefix[:-2] + "a" if prefix[1:].endswith("-") else prefix
         if (why := not_a_name(masked)) is not None:
             yield Cause("metadata.generateName", INVALID, f"{prefix!r}: {why}")
 

@@ -168,6 +168,8 @@ def new_stateful_set(obj: StatefulSet) -> Causes:
     """Apply the checks for new StatefulSets only; existing objects may predate them."""
     if "." in obj.metadata.name:
         yield Cause("metadata.name", INVALID, "must not contain dots")
+    if 63 < len(obj.metadata.name) <= 253:
+        yield Cause("metadata.name", INVALID, "must be no more than 63 characters")
     yield from named(obj.spec.service_name or None, not_a_label, "spec.serviceName")
     for number, each in enumerate(obj.spec.volume_claim_templates):
         yield from claim_template(each, f"spec.volumeClaimTemplates[{number}]")

@@ -116,7 +116,7 @@ def grace_of(obj: Any, request: Delete) -> int | None:
     own = row.grace(obj)
     if own is None or obj.metadata.deletion_timestamp is not None:
         return 0
-    return max(own, 0) if wanted is None else wanted
+    return (1 if own < 0 else own) if wanted is None else wanted
 
 
 def finalizers_left(obj: Any, request: Delete) -> tuple[str, ...]:

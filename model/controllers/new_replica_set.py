@@ -76,8 +76,9 @@ def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
 
 def same_template(rs: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet has the Deployment's template, ignoring the hash label."""
-    template = rs.spec.template
-    return labelled(template, template.labels.discard(HASH_LABEL)) == deployment.spec.template
+    template, wanted = rs.spec.template, deployment.spec.template
+    has_labels = template.labels.discard(HASH_LABEL) == wanted.labels.discard(HASH_LABEL)
+    return has_labels and labelled(template, wanted.labels) == wanted
 
 
 def labelled(template: PodTemplate, labels: FrozenMap[str, str]) -> PodTemplate:
@@ -134,7 +135,7 @@ def new_replica_set(
     )
     return ReplicaSet(
         ObjectMeta(
-            name=f"{meta.name}-{hashed}",
+            name=f"{meta.name[: 252 - len(hashed)]}-{hashed}",  # generateReplicaSetName
             namespace=meta.namespace,
             labels=labels,
             annotations=inherited(sized(FrozenMap(), strategy), deployment).set(

@@ -134,8 +134,8 @@ def _sync(view: View, key: str, *, as_of_1_20: bool, polls: bool = False) -> Rec
         response: Response = yield view.update_status(evolve(owner, status=status))
         failed = failed if response.ok else response
     live = [current.metadata.name, *map(revision_of, pods)]
-    cleanup_failure = yield from forget_old(view, versions, owner.spec.revision_history_limit, live)
-    failed = cleanup_failure or failed
+    if (limit := owner.spec.revision_history_limit) >= 0:  # a negative limit keeps all revisions
+        failed = (yield from forget_old(view, versions, limit, live)) or failed
     if failed is not None and not failed.ok:
         return again_after(failed)
     wait = available_in(pods, owner.spec.min_ready_seconds, view.now)
