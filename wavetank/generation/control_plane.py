@@ -4,9 +4,18 @@ from __future__ import annotations
 
 from wavetank.generation.choices import Choices
 from wavetank.generation.draft import Draft, identity
+from wavetank.model.client.flags import BUDGET_CONDITIONS, CRON_JOB_LOOKUP, FULL_STATUS
 from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.frozen_map import FrozenMap
 
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
+
+_OPTIONAL_BEHAVIOUR = {
+    "PodDisruptionBudget": BUDGET_CONDITIONS,
+    "CronJob": CRON_JOB_LOOKUP,
+    "StorageClass": FULL_STATUS,
+}
+"""The flags that switch on further parts of a controller, by the kind that it manages."""
 
 
 def add_control_plane(choices: Choices, draft: Draft) -> None:
@@ -19,6 +28,10 @@ def add_control_plane(choices: Choices, draft: Draft) -> None:
         "apply_with": choices.pick("applyWith", "update", "update", "merge", "strategic", "apply"),
     }
     draft.settings = settings | draft.settings
+    kinds = {each["kind"] for each in draft.objects}
+    for kind, flag in _OPTIONAL_BEHAVIOUR.items():
+        if kind in kinds and choices.flag(flag, 3):
+            draft.settings["flags"] = draft.settings.get("flags", FrozenMap()).set(flag, 1)
     workloads = [identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS]
     if workloads and (type := choices.pick("scaleWith", *("",) * 6, "merge", "apply")):
         for kind, namespace, name in workloads:

@@ -198,6 +198,8 @@ def patch_applies_labels_and_annotations(
         for part in ("annotations", "labels")[: 1 if request.kind in ("Job", "Namespace") else 2]:
             wanted, found = metadata.get(part) or {}, getattr(seen.response.obj.metadata, part)
             for key in () if "$patch" in wanted else wanted:
+                if request.type == "apply" and key.endswith("/last-applied-configuration"):
+                    continue  # the server keeps it up to date for kubectl
                 if found.get(key) != wanted[key] and (wanted[key] or request.type != "apply"):
                     yield (
                         f"{seen.sentence()}, but metadata.{part}.{key} is {found.get(key)!r:.80}; "

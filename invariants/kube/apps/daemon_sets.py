@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.admission import is_admissible
-from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.convergence import outlasts_recovery, rounds_to_converge
 from wavetank.invariants.kube.oracle.daemon_sets import (
     daemon_pod_range,
     may_have_missed_node_update,
@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
+    LONGEST_DAEMON_SET_NAME,
     SCHEDULER_PROCESS,
     TERMINAL_PHASES,
 )
@@ -105,6 +106,8 @@ def daemonset_converges_to_one_pod_per_node(
     for owner in plane.objects(DaemonSet.kind):
         if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in asleep:
             continue
+        if len(owner.metadata.name) > LONGEST_DAEMON_SET_NAME:
+            continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
         # A pod that a finalizer holds before it ever ran occupies its node, and stalls an update.
         held = [p for p in pods if is_deleting(p) and p.metadata.finalizers and not is_terminal(p)]
@@ -112,6 +115,11 @@ def daemonset_converges_to_one_pod_per_node(
         images = [container.image for container in owner.spec.template.spec.containers]
         strategy = owner.spec.update_strategy
         never_ready = not stays_healthy(plane, owner.spec.template.spec, owner.metadata.namespace)
+        never_ready = never_ready or outlasts_recovery(owner.spec.min_ready_seconds)
+        edited = [pod for pod in pods if pod.metadata.generation > 1]  # they keep their revision
+        never_ready = never_ready or not all(
+            stays_healthy(plane, pod.spec, pod.metadata.namespace) for pod in edited
+        )
         # A new pod that does not fit on its node never becomes ready either.
         never_ready = never_ready or any(
             not pod.spec.node_name and not feasible_nodes(plane, pod) for pod in pods
@@ -145,7 +153,7 @@ def daemonset_converges_to_one_pod_per_node(
                 count = format_count(len(node_pods), "pod")
                 yield f"DaemonSet {key_of(owner)} has {count} for node {name}; expected {most}"
             for pod in node_pods:
-                if rolls and [c.image for c in pod.spec.containers] != images:
+                if rolls and pod not in edited and [c.image for c in pod.spec.containers] != images:
                     yield (
                         f"pod {key_of(pod)} has not been updated to the current template of "
                         f"DaemonSet {key_of(owner)}"

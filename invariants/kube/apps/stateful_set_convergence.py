@@ -13,7 +13,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.admission import has_quota_on
-from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.convergence import outlasts_recovery, rounds_to_converge
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.missed_events import (
     MissedKeys,
@@ -132,6 +132,10 @@ def statefulset_converges(
 def _is_obstructed(plane: ControlPlane, owner: StatefulSet) -> bool:
     """Return whether something outside the controller keeps the StatefulSet from converging."""
     if is_deleting(owner) or not can_be_ready(plane, owner) or _lacks_storage_class(plane, owner):
+        return True
+    if len(owner.metadata.name) > 52 or "." in owner.metadata.name:
+        return True  # its pods' revision label or hostname is invalid
+    if outlasts_recovery(owner.spec.min_ready_seconds):
         return True
     namespace, pods = owner.metadata.namespace, pods_owned_by_set(plane, owner)
     if owner.spec.volume_claim_templates and has_quota_on(plane, namespace, ".storage", "claims"):

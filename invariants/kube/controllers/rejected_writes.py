@@ -12,7 +12,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.batch.cron_jobs import job_was_read_without_namespace
 from wavetank.invariants.kube.controllers.waste import REPEATS
-from wavetank.invariants.kube.oracle.names import is_built_in
+from wavetank.invariants.kube.oracle.names import LONGEST_DAEMON_SET_NAME, is_built_in
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events, watched_streams
 from wavetank.invariants.kube.oracle.state import is_not_a_success
 from wavetank.invariants.topics import Only
@@ -136,6 +136,9 @@ def controller_does_not_repeat_doomed_request(
     """
     for seen in observed if rejections else ():
         request, is_real = seen.request, component_of(seen.process) in after.config.real_components
+        owner = controller_of(request.obj) if isinstance(request, Create) else None
+        if owner and owner.kind == "DaemonSet" and len(owner.name) > LONGEST_DAEMON_SET_NAME:
+            continue
         for each in rejections.get(seen.process, ()):
             if each.count >= (REAL_REPEATS if is_real else REPEATS) and each.covers(request):
                 yield about(

@@ -40,11 +40,15 @@ from wavetank.model.world import Action
 
 
 def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> Any:
-    """Return the owner if it exists in the object's namespace or is cluster-scoped, else None."""
+    """Return the owner if it exists in the object's namespace or is cluster-scoped, else None.
+
+    A reference with the right UID and another kind or name is dangling (``isDangling``).
+    """
     namespaces = ("", obj.metadata.namespace)
     for each in all_objects(plane):
         if each.metadata.uid == owner.uid and each.metadata.namespace in namespaces:
-            return each
+            names = each.kind.partition(".")[0], each.metadata.name
+            return each if names == (owner.kind, owner.name) else None
     return None
 
 

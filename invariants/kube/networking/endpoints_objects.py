@@ -63,6 +63,7 @@ def find_errors(
         yield f"Service {key} has no Endpoints object"
         return
     labels, inherited = dict(endpoints.metadata.labels), inherited_labels(service)
+    inherited = {name: value for name, value in inherited.items() if name not in ENDPOINTS_MANAGER}
     if labels != inherited | ENDPOINTS_MANAGER if exact else inherited.items() - labels.items():
         yield f"Endpoints {key} does not have the labels of its Service"
     actual = Counter(_listed_addresses(endpoints))

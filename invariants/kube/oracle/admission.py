@@ -1,17 +1,20 @@
 """Prediction of whether admission control accepts one more pod of a template.
 
-The prediction reads PriorityClasses, ServiceAccounts and ResourceQuotas directly. It does not call
-the model's admission chain.
+The prediction reads classes, ServiceAccounts, LimitRanges and ResourceQuotas directly. It does not
+call the model's admission chain.
 """
 
 from __future__ import annotations
 
+from wavetank.invariants.kube.oracle.limit_ranges import within_limit_ranges
 from wavetank.invariants.kube.oracle.pod_security import is_rejected_in
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.evolve import evolve
 
 OBJECT_COUNT_QUOTAS = (
     "pods",
@@ -30,13 +33,22 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     if scope is not None and scope.metadata.deletion_timestamp is not None:
         return False
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
+    if name := spec.rest.get("runtimeClassName"):
+        runtime = plane.object("RuntimeClass", name)
+        if runtime is None or _conflicts_with_runtime(spec, runtime):
+            return False
+        spec = evolve(spec, overhead=runtime.overhead.pod_fixed) if runtime.overhead else spec
+    elif spec.overhead:
+        return False
+    limited = within_limit_ranges(plane, spec, namespace)
     return (
         _has_priority_class(plane, spec)
         and not lacks_image_reference(spec)
+        and limited is not None
         and not _may_be_denied_by_policy(plane)
         and not is_rejected_in(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
-        and all(_fits_quota(quota, spec) for quota in quotas)
+        and all(_fits_quota(quota, limited) for quota in quotas)
     )
 
 
@@ -44,6 +56,13 @@ def lacks_image_reference(spec: PodSpec) -> bool:
     """Return whether an image volume has no reference, which is valid only in a template."""
     images = (each.get("image") for _, each in items_of(spec.rest, "volumes"))
     return any(each is not None and not each.get("reference") for each in images)
+
+
+def _conflicts_with_runtime(spec: PodSpec, runtime: RuntimeClass) -> bool:
+    if spec.overhead and spec.overhead != (runtime.overhead and runtime.overhead.pod_fixed):
+        return True
+    selected = runtime.scheduling.node_selector.items() if runtime.scheduling else ()
+    return any(spec.node_selector.get(key, value) != value for key, value in selected)
 
 
 def has_quota_on(plane: ControlPlane, namespace: str, *names: str) -> bool:
@@ -64,11 +83,17 @@ def _may_be_denied_by_policy(plane: ControlPlane) -> bool:
 
 
 def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:
-    """Return whether the PriorityClass that the pod names exists. Admission requires it."""
-    name = spec.rest.get("priorityClassName") if spec.rest else None
-    if not name or name.startswith("system-"):
-        return True
-    return plane.object("PriorityClass", name) is not None
+    """Return whether the pod's PriorityClass exists, and agrees with what the pod states."""
+    name = spec.rest.get("priorityClassName") or ""
+    found = plane.object("PriorityClass", name) if name else None
+    if name and found is None and name not in ("system-cluster-critical", "system-node-critical"):
+        return False
+    policy = (found and found.rest.get("preemptionPolicy")) or "PreemptLowerPriority"
+    if (spec.priority or "priority" in spec.rest) and spec.priority != (
+        found.value if found else 0
+    ):
+        return False
+    return bool(spec.rest.get("preemptionPolicy", policy) == policy)
 
 
 def _has_service_account(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
@@ -99,6 +124,11 @@ def _fits_quota(quota: ResourceQuota, spec: PodSpec) -> bool:
         needed = (
             1 if name in OBJECT_COUNT_QUOTAS else sum(each.get(resource, 0) for each in amounts)
         )
+        if spec.resources is not None:
+            whole = spec.resources.limits
+            whole = whole if name.startswith("limits.") else whole.update(spec.resources.requests)
+            needed = max(needed, whole.get(resource, 0))
+        needed += spec.overhead.get(resource, 0)
         scale = 1000 if resource == "cpu" else 1
         left = parse_quantity(str(hard), scale) - parse_quantity(str(used.get(name, 0)), scale)
         if needed > max(left, 0):

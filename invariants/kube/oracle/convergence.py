@@ -76,6 +76,11 @@ def _rounds_to_stop(plane: ControlPlane) -> int:
     )
 
 
+def outlasts_recovery(seconds: int) -> bool:
+    """Return whether a wait is longer than the time that any rollout is given."""
+    return seconds > MAX_ROLLOUT_ROUNDS * SECONDS_PER_ROUND
+
+
 def completes_within_limit(deployment: Deployment, plane: ControlPlane | None = None) -> bool:
     """Return whether the Deployment's rollout, if unobstructed, fits into the recovery phase."""
     return rollout_rounds(deployment, plane) <= MAX_ROLLOUT_ROUNDS

@@ -89,6 +89,9 @@ OTHER_CONTROLLERS = frozenset(
 )
 """The other built-in controllers, such as those that schedules, metrics or sweeps drive."""
 
+LONGEST_DAEMON_SET_NAME = 242
+"""With a longer name, a DaemonSet may have no valid name for its ControllerRevisions."""
+
 
 def is_built_in(process: str) -> bool:
     """Return whether a process is part of Kubernetes, not a user or a user's controller."""

@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.config_references import (
     has_volume_sources,
     volumes_of,
 )
+from wavetank.invariants.kube.oracle.convergence import outlasts_recovery
 from wavetank.invariants.kube.oracle.names import ATTACH_CONTROLLER, BINDER_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
@@ -67,9 +68,12 @@ def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     config = plane.config
     if not is_admissible(plane, spec, namespace) or required_readiness_gates(spec, config.granted):
         return False
-    if any(each.image in config.bad_images for each in spec.containers):
+    sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
+    if any(each.image in config.bad_images for each in (*spec.containers, *sidecars)):
         return False
     containers = (*spec.init_containers, *spec.containers)
+    if any(is_refused_as_root(spec, each) or _is_probed_too_late(each) for each in containers):
+        return False
     if any(each.image in config.missing_images for each in containers):
         return False
     if config.behaviours and not all(_container_stays_healthy(config, each) for each in containers):
@@ -79,6 +83,20 @@ def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     return has_volume_sources(plane, namespace, spec) and has_env_sources(
         plane, namespace, *containers
     )
+
+
+def is_refused_as_root(spec: PodSpec, container: Container) -> bool:
+    """Return whether the container is to run as root, and must not."""
+    context = {**spec.rest.get("securityContext", {}), **container.rest.get("securityContext", {})}
+    return bool(context.get("runAsNonRoot")) and context.get("runAsUser") == 0
+
+
+def _is_probed_too_late(container: Container) -> bool:
+    startup, probe = container.rest.get("startupProbe") or {}, container.readiness_probe
+    seconds = startup.get("initialDelaySeconds", 0) + startup.get("periodSeconds", 0)
+    if probe is not None:
+        seconds += probe.initial_delay_seconds + probe.period_seconds * probe.success_threshold
+    return outlasts_recovery(seconds)
 
 
 def required_readiness_gates(spec: PodSpec, granted: tuple[str, ...]) -> set[str]:

@@ -178,15 +178,14 @@ def _probe_transitions(
     if probe.is_answered is None:
         return
     first = max(since, (run.started_at or 0) + probe.delay)
-    enough = max(probe.successes, probe.failures) + 1
-    settled = max((first, *run.answers)) + enough * probe.period
+    settled = max((first, *run.answers))
     result, last, in_a_row = None, None, 0
-    for when in range(base, settled + 1, probe.period):
-        if when < first:
-            continue
+    start = base if first <= base else first + (base - first) % probe.period
+    for when in range(start, max(start, settled) + probe.period, probe.period):
         is_good = probe.is_answered and sum(each <= when for each in run.answers) % 2 == 1
         in_a_row = in_a_row + 1 if is_good is last else 1
         last = is_good
-        if in_a_row >= (probe.successes if is_good else probe.failures) and is_good is not result:
+        missing = (probe.successes if is_good else probe.failures) - in_a_row
+        if is_good is not result and (missing <= 0 or when >= settled):  # later probes agree
             result = is_good
-            yield when, is_good
+            yield when + max(missing, 0) * probe.period, is_good

@@ -64,7 +64,7 @@ def kind_limited_by(entry: str) -> str | None:
     return "Pod" if is_compute or entry.startswith(("requests.", "hugepages-")) else None
 
 
-def _totals(spec: PodSpec, field: str) -> dict[str, int]:
+def pod_totals(spec: PodSpec, field: str) -> dict[str, int]:
     """Return a pod's effective requests or limits. A missing request defaults to its limit."""
 
     def chosen(resources: Any) -> Any:
@@ -92,9 +92,9 @@ def _entries_of(obj: Any) -> Iterator[tuple[str, int]]:
     yield from ((name, 1) for name in OBJECT_COUNTS.get(obj.kind, ()))
     if obj.kind == "Pod" and not is_terminal(obj):
         spec = reserved_spec(obj)
-        for name, amount in _totals(spec, "requests").items():
+        for name, amount in pod_totals(spec, "requests").items():
             yield from ((name, amount), (f"requests.{name}", amount))
-        yield from ((f"limits.{name}", n) for name, n in _totals(spec, "limits").items())
+        yield from ((f"limits.{name}", n) for name, n in pod_totals(spec, "limits").items())
     elif obj.kind == "Service" and obj.spec.type in ("NodePort", "LoadBalancer"):
         is_balanced, ports = obj.spec.type == "LoadBalancer", obj.spec.ports
         if is_balanced and obj.spec.rest.get("allocateLoadBalancerNodePorts") is False:

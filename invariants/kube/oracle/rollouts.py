@@ -102,9 +102,9 @@ def has_current_template(rs: ReplicaSet, deployment: Deployment) -> bool:
 
 @recent(64)
 def _is_same_template(template: PodTemplate, wanted: PodTemplate) -> bool:
-    labels = {name: value for name, value in template.labels.items() if name != TEMPLATE_HASH_LABEL}
+    labels, others = (each.labels.discard(TEMPLATE_HASH_LABEL) for each in (template, wanted))
     metadata = evolve(template.metadata, labels=wanted.labels)
-    return labels == dict(wanted.labels.items()) and evolve(template, metadata=metadata) == wanted
+    return labels == others and evolve(template, metadata=metadata) == wanted
 
 
 def is_fully_rolled_out(deployment: Deployment) -> bool:

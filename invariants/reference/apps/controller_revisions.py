@@ -98,7 +98,7 @@ def _surplus_revisions(sync: Sync) -> list[str]:
     A DaemonSet's old revisions count towards the limit even while pods use them.
     """
     owner, revisions, update = sync.owner, revisions_of(sync), update_revision(sync)
-    if len(revisions) - 1 <= owner.spec.revision_history_limit:
+    if not 0 <= owner.spec.revision_history_limit < len(revisions) - 1:
         return []
     used = {pod.metadata.labels.get(REVISION_HASH_LABEL) for pod in pods_of(sync).values()}
     old = [each for each in revisions if each is not update]

@@ -42,7 +42,8 @@ CONTROLLER_REVISION_OWNERS: dict[str, type[Any]] = {
 
 
 def _revision_number(rs: ReplicaSet) -> int:
-    return int(rs.metadata.annotations.get(REVISION_ANNOTATION, "0"))
+    text = rs.metadata.annotations.get(REVISION_ANNOTATION, "")
+    return int(text) if text.isdecimal() else 0
 
 
 @eventually(
@@ -155,10 +156,11 @@ def _check_controller_revisions(
         each
         for each in revisions
         if each is not newest
+        and not is_deleting(each)
         and each.metadata.name not in in_use
         and each.metadata.labels.get(REVISION_HASH_LABEL) not in in_use
     ]
-    if len(old) > owner.spec.revision_history_limit:
+    if len(old) > owner.spec.revision_history_limit >= 0:
         limit = owner.spec.revision_history_limit
         yield (
             f"{owner.kind} {key_of(owner)} keeps "

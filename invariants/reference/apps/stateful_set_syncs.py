@@ -92,7 +92,7 @@ def _find_template_differences(sync: Sync, pod: Pod, template: PodTemplate) -> I
         yield "annotations"
     if metadata.finalizers != template.metadata.finalizers:
         yield "finalizers"
-    claimed = [each["metadata"]["name"] for each in sync.owner.spec.volume_claim_templates]
+    claimed = list({each["metadata"]["name"] for each in sync.owner.spec.volume_claim_templates})
     own = [each["name"] for each in rest.get("volumes") or () if each["name"] not in claimed]
     if sorted(each["name"] for each in pod.spec.rest.get("volumes") or ()) != sorted(claimed + own):
         yield "volumes"

@@ -79,7 +79,8 @@ def workload_dependent_has_owner_and_template(
         ) == list(map(_without_completion_index, template.spec.containers))
     if not same:
         yield f"{prefix}, but its spec does not match the template of {owner.kind} {seen.key}"
-    labels = template.metadata.labels.items()
+    own = {"Deployment": "pod-template-hash", "DaemonSet": "controller-revision-hash"}
+    labels = template.metadata.labels.discard(own.get(owner.kind, "")).items()
     # a StatefulSet may use the template of an earlier revision
     if not isinstance(owner, StatefulSet) and not labels <= metadata.labels.items():
         yield f"{prefix} without all the labels of its template"

@@ -79,7 +79,8 @@ def pod_terminal_only_after_containers_stop(
         if current and current.state != "stopped" and _running_containers(current):
             errors.append(f"container {_running_containers(current)[0]} is still running")
         sandbox = sandbox_of(before.machines[node], pod)
-        if pod.metadata.uid in rejected and pod.status.reason:
+        uid = pod.metadata.uid or pod.metadata.annotations.get("kubernetes.io/config.mirror")
+        if uid in rejected and pod.status.reason:
             errors += _container_differences(pod, sandbox) if sandbox and was_reported else ()
         elif sandbox is not None and sandbox.containers:
             errors += (*_container_differences(pod, sandbox), *_reason_errors(pod, sandbox))

@@ -60,7 +60,7 @@ def pod_affinity(choices: Choices, draft: Draft) -> None:
 
 def topology_spread(choices: Choices, draft: Draft) -> None:
     """Pods with hard spread constraints, where some domains are full, tainted or not selected."""
-    traits = ("pool", "other pool", "no zone", "tainted", "cordoned", "one pod")
+    traits = ("pool", "other pool", "no zone", "tainted", "cordoned", "one pod", "avoided")
     _add_nodes(choices, draft, ("ab", "ab", "aab", "abc"), *traits)
     others = ("on n1", "zone a", "lingers", "spread host", "tolerates")
     add_competing_pods(choices, draft, SPREAD_RULES, others, counts=(3, 2, 4, 5))

@@ -10,6 +10,7 @@ An initial object stays as it was if a variation would make it invalid. An edit 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from zlib import crc32
 
 from wavetank.generation.choices import Choices
 from wavetank.generation.competing_pods import RULES
@@ -31,6 +32,7 @@ from wavetank.model.api.kinds import causes_of_new
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.strictness import causes_of_manifest
+from wavetank.model.machines.behaviour import Behaviour
 
 POD_GROUPS = ("containers", "lifecycle", "placement", "volumes", "rule")
 """The groups that change pods and pod templates."""
@@ -86,6 +88,8 @@ def vary(draft: Draft, group: str, name: str, on: str = "all", is_edit: bool = F
         elif not is_duplicate:
             manifests.append(new)
     _add_objects(draft, variation.get("$objects", ()))
+    for image, fields in variation.get("$behaviours", {}).items():
+        draft.behaviours[image] = Behaviour(**fields)
     draft.required.update(variation.get("$controllers", ()))
 
 
@@ -112,12 +116,20 @@ def _targets(draft: Draft, group: str) -> list[tuple[list[Manifest], int]]:
 
 def _varied(old: Manifest, group: str, name: str, variation: Manifest) -> Manifest:
     if group == "field":
-        return with_boundary(old, name)
+        return _with_own_node_ports(with_boundary(old, name))
     new: Manifest = copied(old)
     part = (group in POD_GROUPS and pod_of(new)) or new
     if group == "rule":
         part["spec"] = with_rule(part["spec"], RULES[name])
     set_paths(part, variation, old["metadata"]["name"])
+    return _with_own_node_ports(new)
+
+
+def _with_own_node_ports(new: Manifest) -> Manifest:
+    """Derive a Service's node ports from its name. Simulated users bypass the port allocator."""
+    for port in new["spec"].get("ports") or () if new["kind"] == "Service" else ():
+        if port.get("nodePort"):
+            port["nodePort"] = 30_000 + crc32(repr(identity(new)).encode()) % 2768
     return new
 
 

@@ -13,10 +13,11 @@ from typing import Any
 from wavetank.generation.draft import Manifest, copied
 from wavetank.model.api.rows import KINDS
 from wavetank.model.api.schema import openapi
+from wavetank.model.api.schema.omitted import is_written
 
 INT32_MAX = 2**31 - 1
 
-_POD_COUNTS = ("replicas", "parallelism", "minReplicas", "maxReplicas")
+_POD_COUNTS = ("replicas", "parallelism", "completions", "minReplicas", "maxReplicas")
 """The fields whose largest value would make the cluster large."""
 
 _FIXED = ("ObjectMeta.name", "ObjectMeta.namespace", "NodeStatus.conditions")
@@ -57,7 +58,8 @@ def _values(struct: str, key: str) -> Mapping[str, Any]:
         values = {each: each for each in field.values}
     if key in _POD_COUNTS:
         del values["max"]
-    if not field.required:
+    values = {name: v for name, v in values.items() if is_written(v, struct, key, field)}
+    if not field.required:  # Kubernetes takes most empty values for unset
         values["unset"] = None
     is_fixed = prefix in _FIXED or key == "metadata" or is_envelope(struct, key)
     return {} if is_fixed else {f"{prefix}={name}": value for name, value in values.items()}

@@ -7,7 +7,7 @@
 #   a+              append to a list
 #   $name, $name:N  in a value: the object's name, or that name padded to N characters
 #   $copy           add the changed object, and keep the original
-#   $objects, $controllers   add these to the cluster
+#   $objects, $controllers, $behaviours   add these to the cluster
 
 # What else a cluster with pods may hold.
 neighbours:
@@ -42,6 +42,18 @@ containers:
   lingering sidecar: {spec.initContainers+: [{<<: *sidecar, lifecycle: &lingers {preStop: {sleep: {seconds: 5}}}}]}
   init: {spec.initContainers+: [&init {name: setup, image: "helper:1", resources: {requests: {cpu: 300m}}}]}
   init between sidecars: {spec.initContainers+: [*sidecar, *init, {<<: *sidecar, name: logs}]}
+  init out of memory:
+    spec.initContainers+: [{name: setup, image: "hog:1", resources: {limits: {memory: 1Mi}}}]
+    $behaviours: &hog {"hog:1": {leaks: 300000, ends_after: 20}}
+  sidecar out of memory:
+    spec.initContainers+: [{<<: *sidecar, image: "hog:1", resources: {limits: {memory: 1Mi}}}]
+    $behaviours: *hog
+  sidecar exits:
+    spec.initContainers+: [{<<: *sidecar, image: "brief:1", startupProbe: *probe}]
+    $behaviours: {"brief:1": {ends_after: 25, exit_code: 1}}
+  repeated variable and port:
+    spec.containers.0.env+: [{name: LEVEL, value: "1"}, {name: LEVEL, value: ""}]
+    spec.containers.0.ports+: [{containerPort: 7000}, {containerPort: 7000, name: again}]
   second: {spec.containers+: [{name: aux, image: "helper:1"}]}
   best effort: {spec.containers.*.resources: null}
   guaranteed: {spec.containers.*.resources: {requests: &size {cpu: 100m, memory: 64Mi}, limits: *size}}
@@ -123,6 +135,7 @@ placement:
       - &spread {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: web}}}
       - {<<: *spread, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: db}}}
   spread by revision: {spec.topologySpreadConstraints: [{<<: *spread, matchLabelKeys: [pod-template-hash]}]}
+  repeated toleration: {spec.tolerations+: [&spot {key: spot, operator: Exists}, *spot]}
   leaves at once: {spec.tolerations+: [&brief {operator: Exists, effect: NoExecute, tolerationSeconds: 0}]}
   two toleration times: {spec.tolerations+: [{<<: *brief, tolerationSeconds: 40}, {<<: *brief, tolerationSeconds: 10}]}
   tolerates preference: {spec.tolerations+: [{key: dedicated, operator: Equal, value: web, effect: PreferNoSchedule}]}
@@ -210,6 +223,7 @@ CronJob:
   zone in schedule: {spec.schedule: "TZ=UTC * * * * *"}
 
 HorizontalPodAutoscaler:
+  default metric: {spec.metrics: null}
   empty behavior: {spec.behavior: {}}
   largest steps:
     spec.behavior:
@@ -225,9 +239,9 @@ HorizontalPodAutoscaler:
 Service:
   internal local: {spec.internalTrafficPolicy: Local}
   node port: {spec.type: NodePort, spec.ports.0.nodePort: 30080, spec.externalTrafficPolicy: Cluster}
-  external local: {spec.type: LoadBalancer, spec.ports.0.nodePort: 30081, spec.externalTrafficPolicy: Local}
-  both local: {spec: {type: NodePort, internalTrafficPolicy: Local, externalTrafficPolicy: Local}, spec.ports.0.nodePort: 30082}
-  one node port: {spec: {type: LoadBalancer, allocateLoadBalancerNodePorts: false}, spec.ports.0.nodePort: 30083}
+  external local: {spec.type: LoadBalancer, spec.ports.0.nodePort: 30080, spec.externalTrafficPolicy: Local}
+  both local: {spec: {type: NodePort, internalTrafficPolicy: Local, externalTrafficPolicy: Local}, spec.ports.0.nodePort: 30080}
+  one node port: {spec: {type: LoadBalancer, allocateLoadBalancerNodePorts: false}, spec.ports.0.nodePort: 30080}
   affinity: {spec.sessionAffinity: ClientIP}
   short affinity: {spec: {sessionAffinity: ClientIP, sessionAffinityConfig: {clientIP: {timeoutSeconds: 15}}}}
   prefers close: {spec.trafficDistribution: PreferClose}
