@@ -54,7 +54,7 @@ def test_released_abbreviations_keep_their_meaning(release):
             for prefix in (flag[:end] for end in range(3, len(flag))):
                 is_unique = sum(each.startswith(prefix) for each in old["flags"]) == 1
                 if is_unique and (
-                    release == RELEASES[-1] or prefix not in parser._option_string_actions
+                    release != RELEASES[0] or prefix not in parser._option_string_actions
                 ):
                     assert prefix not in parser._option_string_actions, f"{command} {prefix}"
                     assert [each[1] for each in parser._get_option_tuples(prefix)] == [flag]

@@ -56,11 +56,64 @@ _SECOND = {  # c07ea808
     "no-save",
     "models": "json invariants with",
 }
+_THIRD = {  # 3644b9e3, without the hidden spellings, over which these took precedence
+    "bench defects": "seeds seed driver timeout steps clean keep save no-hints no-shrink with "
+    "format quiet verbose",
+    "bench mutants": "files sample timeout seed by recordings tests keep until-detected format "
+    "quiet verbose",
+    "check": "namespace from apply-with steps timeout jobs seed with format save no-save "
+    "save-all html start-converged faults user-operations max-user-operations linters fail-on "
+    "strict config accept feature-gates quiet verbose",
+    "completion": "quiet verbose",
+    "conform apiserver": "differences format scorecard http release record theme etcd cases "
+    "baseline sequences seed quiet verbose",
+    "conform cluster": "differences format record script only theme scenarios rounds seed quiet "
+    "verbose",
+    "conform controllers": "differences format quiet verbose",
+    "conform etcd": "differences format requests seed etcd no-scripted record recorded quiet "
+    "verbose",
+    "conform fresh": "bin seed suite output sequences scenarios rounds decisions format quiet "
+    "verbose",
+    "conform kubelet": "differences format scenario record quiet verbose",
+    "conform raft": "differences format quiet verbose",
+    "conform scenes": "differences format only record quiet verbose",
+    "conform scheduler": "differences format record decisions seed quiet verbose",
+    "conform trace": "differences format check-quorum conf-change-validation max-inflight states "
+    "skip-unknown quiet verbose",
+    "defects": "model with format quiet verbose",
+    "explore": "model defect invariant refine with timeout states depth delays delay-seconds "
+    "after save no-save format start-converged faults user-operations max-user-operations without "
+    "only also liveness depth-first symmetry spot-checks confluence exact plain jobs spill "
+    "checkpoint quiet verbose",
+    "feasible": "lose drain rollout preempt not-ready timeout format namespace feature-gates "
+    "quiet verbose",
+    "help": "quiet verbose",
+    "hunt": "model defect invariant refine with timeout steps seed operator script tour save "
+    "no-save format html start-converged faults user-operations max-user-operations jobs dask "
+    "findings samples no-hints coverage plain variant corpus driver patience runs controllers "
+    "namespace feature-gates quiet verbose",
+    "invariants": "model component with format quiet verbose",
+    "linearizable": "steps timeout verdicts-only explain witness watch-cache output format quiet "
+    "verbose",
+    "live": "timeout seed faults clients etcd save no-save local-reads slow-applies history "
+    "scenario format quiet verbose",
+    "models": "with format quiet verbose",
+    "prove": "defect with timeout seed format quiet verbose",
+    "replay": "step rebase operator patience format with quiet verbose",
+    "serve": "model time port controllers feature-gates disable-admission-plugins envtest tls "
+    "service-account service-account-dir webhook-service faults seed fault record again with save "
+    "no-save namespace quiet verbose",
+    "show": "format output interactive port model defect save no-save start-converged faults "
+    "user-operations max-user-operations with namespace feature-gates quiet verbose",
+    "shrink": "format with quiet verbose",
+    "whatif": "filename selector wave surge like namespace replicas force scheduler-config "
+    "timeout plan-only format with save no-save feature-gates quiet verbose",
+}
 
 
 def released_flag(command: str, prefix: str) -> str | None:
     """Return the flag that ``prefix`` abbreviated in an earlier release of ``command``, if any."""
-    for release in (_SECOND, _FIRST):
+    for release in (_SECOND, _FIRST, _THIRD):  # the third kept the earlier meanings
         flags = (f"--{name}" for name in ("help", *release.get(command, "").split()))
         matches = [flag for flag in flags if flag.startswith(prefix)]
         if len(matches) == 1:
