@@ -27,6 +27,7 @@ from wavetank.invariants.kube.oracle.state import (
     all_objects,
     is_terminating_write,
     no_state,
+    was_fault_injected,
 )
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
@@ -144,6 +145,9 @@ def _live_owners(
             continue
         for reference in seen.before.metadata.owner_references:
             owner = _find_owner(before, seen.before, reference)
+            is_misnamed = owner is not None and owner.metadata.name != reference.name
+            if is_misnamed and not was_fault_injected(before, "flip bit"):
+                continue  # a client has written a reference to an owner that does not exist
             waits = owner is not None and FOREGROUND_FINALIZER in owner.metadata.finalizers
             if owner is not None and not (waits and is_deleting(owner)):
                 is_new = seen.request.resource_version is None and any(

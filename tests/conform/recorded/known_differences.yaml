@@ -287,10 +287,20 @@
   model: Respects it.
   recordings:
     scenes_1.34: {"scheduler: a nominated pod will not have it": [2]}
-- kubernetes: Retries a failed preemption before the second victim terminates.
-  model: Waits for it.
+- kubernetes: In 1.34, retries a preemptor while its last victim is being deleted (bug F22).
+  model: Holds it back, as 1.35 does (pull request 134730).
   recordings:
-    scenes_1.34: {"scheduler: the first victim cannot be deleted": [3]}
+    scenes_1.34:
+      "scheduler: a victim is slow to be deleted": [3]
+      "scheduler: the last of two victims goes by itself": [3]
+- kubernetes: In 1.34, retries a preemptor when a victim disappears just before it is marked.
+  model: Waits for the other victims. In 1.36's `PreemptPod`, a missing victim is no error.
+  recordings:
+    scenes_1.34: {"scheduler: a victim is gone before it is marked": [3]}
+- kubernetes: In 1.34, adds DisruptionTarget to a victim that is already terminating.
+  model: Sends no request for it, like 1.36's `prepareCandidateAsync`.
+  recordings:
+    scenes_1.34: {"scheduler: a victim that leaves anyway": [2]}
 - kubernetes: Waits for a volume's phase to be `Available`.
   model: Uses the volume, because manifests have no status.
   recordings:

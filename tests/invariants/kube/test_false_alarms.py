@@ -1,6 +1,7 @@
 """Clusters in which the unmodified model once violated an invariant."""
 
 import pytest
+from attrs import evolve
 
 from tests.invariants.kube.controllers.planted_faults import (
     ROUND,
@@ -36,6 +37,6 @@ def test_a_kubelet_admits_pods_into_raised_allocatable_resources():
 
 @pytest.mark.parametrize("defect", ["B21", "B22"])
 def test_a_wrong_owner_name_or_an_invalid_template(defect):
-    config = defect_named(defect).config
+    config = evolve(defect_named(defect).config, controllers=())
     (target,) = KUBE.start(config).objects(config.patches[0].kind)
     recovered(config, PatchObject(0, f"default/{target.metadata.name}"))
