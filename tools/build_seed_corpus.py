@@ -4,6 +4,7 @@ measure  Play each seed on the unmodified model, and record its features and its
 convert  Add the conformance scenarios that reach further conditions.
 search   Search for further conditions, and minimize the scenarios that reach them.
 pin      For each catalogued upstream bug, find a seed that detects it.
+mutate   Do the same for mutants that omit a rarely reached condition.
 grow     Add variations and branches to the best seeds.
 check    Play the chosen seeds with all invariants, and the pinned ones with their bugs.
 write    Rank the seeds, and write both tiers.
@@ -20,8 +21,9 @@ import pickle
 import sqlite3
 import sys
 import time
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
 from random import Random
@@ -32,6 +34,7 @@ from attrs import evolve
 from conformance_seeds import conformance_scenarios
 from seed_features import SORT_MASK, Recorder, Sort, feature
 from seed_growth import Grower
+from seed_mutants import omissions
 from seed_ranking import Entry, best_within, rank, times_reached
 
 from wavetank.conditions.goals import Goal
@@ -43,6 +46,7 @@ from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.step_failures import hang_watchdog
 from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import (
     SECOND_TIER,
@@ -55,7 +59,7 @@ from wavetank.traces.trace_file import replace_file
 
 T = TypeVar("T")
 
-STAGES = ("measure", "convert", "search", "pin", "grow", "check", "write")
+STAGES = ("measure", "convert", "search", "pin", "mutate", "grow", "check", "write")
 
 FIRST_TIER_COST = 100_000
 """The small steps that a default hunt has time for."""
@@ -63,9 +67,16 @@ FIRST_TIER_COST = 100_000
 TRUNK_SHARE = 0.85
 """The fraction of that cost up to which seeds are grown. Branches displace the others."""
 
-MAX_PIN_ATTEMPTS = 30
+MAX_PIN_ATTEMPTS, MAX_MUTANT_ATTEMPTS = 100, 7
+"""The most seeds that are played with one catalogued bug, and with one mutant."""
 
-PACKAGES = tuple(each for each in KUBERNETES_PACKAGES if each != "wavetank.model.cluster")
+MARKS = (Sort.WRITTEN, Sort.PINNED, Sort.KILLS)
+
+_OF_CLUSTER = ("handling", "informers", "leadership", "processes", "servers", "suspension")
+PACKAGES = (
+    *(each for each in KUBERNETES_PACKAGES if each != "wavetank.model.cluster"),
+    *(f"wavetank.model.cluster.{name}" for name in _OF_CLUSTER),
+)
 """The code that models Kubernetes, without the simulator around it."""
 
 
@@ -124,17 +135,34 @@ class Build:
 
     def pin(self) -> None:
         entries, known = self._plain(), self.journal["pin"]
-        with record_conditions(thorough=True, packages=PACKAGES) as probes:
-            goals = dict(zip(Recorder(probes).conditions, probes.goals, strict=True))
         times = times_reached(entries)
         for name in self._own([each for each in self.defects if each not in known]):
             defect = self.defects[name]
-            near = {e: w / times[e] for e, w in _nearness(defect, goals) if times[e]}
+            near = {e: w / times[e] for e, w in _nearness(defect, self._goals) if times[e]}
             scores = {e: sum(near[f] for f in near.keys() & e.features) / e.cost for e in entries}
             likely = sorted(entries, key=lambda each: -scores[each])[:MAX_PIN_ATTEMPTS]
             seed = self._detecting(defect, (each.seed for each in likely))
             self.journal.put("pin", name, seed and seed.id)
             print(f"{name}: {seed.id if seed else 'no seed found'}", flush=True)
+
+    def mutate(self) -> None:
+        ranked, known = [each for each, _ in rank(self._plain())], self.journal["mutate"]
+        places: dict[int, list[int]] = {each: [] for each in self._goals}
+        for place, entry in enumerate(ranked):
+            for each in places.keys() & entry.features:
+                places[each].append(place)
+        work = {}
+        for mutant, omitted in omissions(self._goals):
+            reaching = min(map(places.__getitem__, omitted), key=len)
+            early = sum(place < len(ranked) // 4 for place in reaching)
+            if early < min(len(reaching), MAX_MUTANT_ATTEMPTS - 1) and mutant.id not in known:
+                work[mutant.id] = early, mutant, reaching[:MAX_MUTANT_ATTEMPTS]
+        print(f"  {len(work):,} mutants", flush=True)
+        for name in self._own(sorted(work, key=lambda each: work[each][0])):
+            _, mutant, reaching = work[name]
+            with suppress(Exception):  # the mutant does not compile, or no cluster starts
+                seed = self._detecting(mutant, (ranked[place].seed for place in reaching))
+                self.journal.put("mutate", name, seed and seed.id)
 
     def grow(self) -> None:
         hosts, price = best_within(self._plain(), TRUNK_SHARE * self.options.cost)
@@ -164,6 +192,11 @@ class Build:
         branches = sum(len(each.branches) for each in first)
         print(f"{len(first)} seeds with {branches} branches, and {len(second)} extended seeds")
 
+    @cached_property
+    def _goals(self) -> dict[int, Goal]:
+        with record_conditions(thorough=True, packages=PACKAGES) as probes:
+            return dict(zip(Recorder(probes).conditions, probes.goals, strict=True))
+
     @contextmanager
     def _grower(self, resumed_at: int = 0) -> Iterator[Grower]:
         seed = crc32(f"{self.options.seed} {self.options.part} {resumed_at}".encode())
@@ -189,6 +222,7 @@ class Build:
     def _plain(self) -> list[Entry]:
         """Return the measured seeds that hold, with the features that only stand for themselves."""
         pinned, holds, entries = {*self.journal["pin"].values()}, self.journal["check"], []
+        kills = Counter(self.journal["mutate"].values())
         for key, entry in self.journal["measure"].items():
             if entry and holds.get(key, True):
                 seed = self.seeds.get(key, entry.seed)
@@ -197,6 +231,7 @@ class Build:
                     Sort.PINNED: seed.is_pinned or key in pinned,
                 }
                 entry.features.extend(feature(sort, key) for sort, has in marks.items() if has)
+                entry.features.extend(feature(Sort.KILLS, key, n) for n in range(kills[key]))
                 entries.append(evolve(entry, seed=seed))
         return entries
 
@@ -211,7 +246,7 @@ class Build:
             if trunk is plain or not verdict:
                 entries.append(plain)
                 continue
-            trunk.features.extend(e for e in plain.features if e & SORT_MASK >= Sort.WRITTEN)
+            trunk.features.extend(e for e in plain.features if e & SORT_MASK in MARKS)
             kept = (each for each, is_kept in zip(branches, verdicts, strict=True) if is_kept)
             entries += (evolve(each, seed=seed) for each in (trunk, *kept))
         return entries
@@ -305,7 +340,7 @@ def parse_options(words: Sequence[str] | None = None) -> argparse.Namespace:
 
 
 def main(build: Build) -> int:
-    with rare_collections():
+    with rare_collections(), hang_watchdog():
         for stage in build.options.stages:
             print(stage, flush=True)
             getattr(build, stage)()

@@ -42,6 +42,8 @@ class Sort(IntEnum):
     MULTIPLE = auto()  # a combination with a further feature
     WRITTEN = auto()
     PINNED = auto()
+    KILLS = auto()  # it is the best seed that detects a mutant
+    VARIATION = auto()  # a written variation or patch, in whichever subject
 
 
 WEIGHTS = {
@@ -57,6 +59,8 @@ WEIGHTS = {
     Sort.MULTIPLE: (0.001,),
     Sort.WRITTEN: (1.2,),
     Sort.PINNED: (12,),
+    Sort.KILLS: (4,),
+    Sort.VARIATION: (1, 0.3, 0.1),
 }
 """The value of reaching a feature for the first time, the second time, and so on."""
 
@@ -80,7 +84,14 @@ def features_of(outcome: Outcome) -> frozenset[int]:
         found.add(feature(Sort.MULTIPLE if is_multiple else Sort.SINGLE, kind, subject, *parts))
         if kind in (combinations.VALUE, combinations.DETAIL):
             found.add(feature(Sort.ANY_SUBJECT, kind, *parts))
-    return frozenset(found)
+        if kind == combinations.VALUE and _is_written(parts[0]):
+            found.add(feature(Sort.VARIATION, *parts))
+    edits = (each.detail.partition(" & ")[0] for each in outcome.met if each.name == "edit")
+    return frozenset(found).union(feature(Sort.VARIATION, e) for e in edits if _is_written(e))
+
+
+def _is_written(choice: str) -> bool:
+    return choice.startswith((combinations.VARIATION, "then.", "patch.")) and ".field" not in choice
 
 
 class _Cause(NamedTuple):

@@ -87,7 +87,7 @@ class Grower:
     def grow(self, plain: Entry, varies: bool) -> tuple[list[Entry], list[Entry]]:
         """Return the varied trunk and the branches of a seed that ``times`` includes.
 
-        Also return new seeds: variations that changed the run, and reached new conditions.
+        Also return new seeds: variations that changed the run, and reached new features.
         """
         self.times.subtract(plain.features)
         best, last, others = plain, None, []
@@ -113,9 +113,9 @@ class Grower:
         return loss <= MAX_LOSS and varied.cost <= plain.cost * MAX_GROWTH
 
     def _is_new(self, entry: Entry) -> bool:
-        new = [e for e in entry.features if e not in self.times and e & SORT_MASK <= Sort.SUPPORT]
-        if is_new := worth(new, self.times) >= 1:
-            self.times.update(new)
+        new = [each for each in entry.features if each not in self.times]
+        if is_new := worth(new, self.times) >= self.price * entry.cost / 2:
+            self.times.update(e for e in new if e & SORT_MASK <= Sort.SUPPORT)
         return is_new
 
     def _least_tried(self, cluster: Cluster, name: str, kind: str) -> Scalar:
