@@ -93,7 +93,8 @@ class Manager:
 
 
 @pytest.fixture
-def manager(tmp_path):
+def manager(tmp_path, monkeypatch):
+    monkeypatch.delattr("os.memfd_create", raising=False)  # as in conda's Python
     with closing(Manager(tmp_path)) as made:
         yield made
 

@@ -53,7 +53,8 @@ _FIRST_READING_S = 30
 _CONT, _SINGLESTEP, _GETREGS, _SETREGS, _DETACH, _SEIZE = 7, 9, 12, 13, 17, 0x4206
 _TRACEEXEC, _EXITKILL, _EXEC_STOP = 0x10, 0x100000, 0x400 | 5
 _RAX, _RIP, _CALL_REGISTERS = 10, 16, (10, 14, 13, 12, 7, 9, 8)  # in user_regs_struct
-_MMAP, _MPROTECT, _CLOSE, _TGKILL = 9, 10, 3, 234
+_MMAP, _MPROTECT, _CLOSE, _TGKILL, _MEMFD_CREATE = 9, 10, 3, 234, 319
+_MFD_CLOEXEC = 1
 _NANOSLEEP, _PARKED = b"35", (b"202", b"219")  # futex, and its restart after a signal
 _CHILD_WAITS = (b"61", b"247")  # wait4 and waitid
 _EPOLL_WAITS = (b"232", b"281")  # epoll_wait and epoll_pwait, depending on Go's version
@@ -253,7 +254,7 @@ def start_on_clock(
     waiting += ["/usr/bin/env", "--", *dropped] if dropped else []
     try:
         with ExitStack() as files:
-            gate, opener, page = *os.pipe(), os.memfd_create("clock")
+            gate, opener, page = *os.pipe(), _memory_file()
             for each in (gate, opener, page):
                 files.callback(os.close, each)
             os.write(page, _CLOCK_GETTIME.ljust(2 * _PAGE, b"\0"))
@@ -381,6 +382,14 @@ def _wait(pid: int) -> int:
 def _ptrace(request: int, pid: int, data: object = None) -> None:
     if _libc().ptrace(request, pid, None, data) < 0:
         raise OSError(f"ptrace: {os.strerror(ctypes.get_errno())}")
+
+
+def _memory_file() -> int:
+    """Open a file in memory. Pythons built for an old glibc, as conda's, lack ``memfd_create``."""
+    descriptor: int = _libc().syscall(_MEMFD_CREATE, b"clock", _MFD_CLOEXEC)
+    if descriptor < 0:
+        raise OSError(f"memfd_create: {os.strerror(ctypes.get_errno())}")
+    return descriptor
 
 
 @cache
