@@ -361,3 +361,27 @@ def test_the_root_conftest_loads_the_plugin_where_it_is_not_installed(
     session.makeconftest((root / "conftest.py").read_text())
     monkeypatch.setenv("PYTHONPATH", str(root))
     _run(session, "--tank-layer", "raft", "--tank-budget", "100").assert_outcomes(passed=1)
+
+
+PROPERTY = """
+import sys
+from types import ModuleType
+
+from hypothesis import given, strategies
+from hypothesis.internal.conjecture import providers
+
+ours = sys.modules["wavetank.unseen"] = ModuleType("wavetank.unseen")
+ours.__file__, parsed = __file__, []
+providers.is_local_module_file = lambda file: file == __file__
+providers.constants_from_module = lambda each: parsed.append(each.__name__) or providers.Constants()
+providers._sys_modules_len, providers._seen_modules = None, set()
+
+@given(strategies.none())
+def test_it(nothing):
+    assert parsed == [__name__]
+"""
+
+
+def test_hypothesis_takes_constants_from_the_project_only(session: pytest.Pytester) -> None:
+    session.makepyfile(test_property=PROPERTY)
+    _run(session).assert_outcomes(passed=1)

@@ -172,6 +172,16 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> TraceFile 
     return None
 
 
+@pytest.hookimpl(specname="pytest_collection_modifyitems", tryfirst=True)
+def pytest_skip_own_constants(config: pytest.Config) -> None:
+    """Precede Hypothesis's plugin, which would parse a clone of wavetank as the project's code."""
+    is_own_suite = config.rootpath == Path(__file__).parents[2]
+    if not is_own_suite and {"hypothesis", "wavetank.model"} <= sys.modules.keys():
+        from wavetank.drivers.overhead import skip_own_constants
+
+        skip_own_constants()
+
+
 def pytest_collection_modifyitems(
     session: pytest.Session, config: pytest.Config, items: list[pytest.Item]
 ) -> None:
