@@ -67,6 +67,7 @@ def _names() -> dict[str, Name]:
     return {each: name for name in names for each in (str(name), *name.former)}
 
 
+@cache
 def _released(name: Name) -> str:
     return next((old for old in name.former if old not in renames()[FIRST_RELEASE]), str(name))
 
