@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from wavetank.model.api.queries import Queries as Queries
     from wavetank.model.api.queries import ClusterQueries as ClusterQueries
     from wavetank.model.api.kind_names import QueryError as QueryError
+    from wavetank.model.cluster.api_requests import Exchanged as Exchanged
     from wavetank.model.cluster.cluster import ControlPlane as ControlPlane
     from wavetank.model.worlds.full_world import FullState as FullState
     from wavetank.model.raft.group.group import RaftGroup as RaftGroup

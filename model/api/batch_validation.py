@@ -217,11 +217,17 @@ def _grows(spec: JobSpec) -> bool:
     return spec.is_indexed and spec.completions == spec.parallelism
 
 
+def _without_gates(template: PodTemplate) -> PodTemplate:
+    spec = template.spec
+    return evolve(template, spec=evolve(spec, rest=spec.rest.discard("schedulingGates")))
+
+
 def _is_only_placed(old: Job, new_template: PodTemplate) -> bool:
     """Return whether only scheduling directives change, on a suspended Job that has not started."""
     if not old.spec.suspend or old.status.start_time is not None:
         return False
     old_template = old.spec.template
+    old_template, new_template = _without_gates(old_template), _without_gates(new_template)
     placed = evolve(
         old_template.spec,
         node_selector=new_template.spec.node_selector,

@@ -180,7 +180,7 @@ def _from_first_version(data: Data) -> Data:
     if percent is not None:
         target = {"type": "Utilization", "averageUtilization": percent}
         resource = {"name": "cpu", "target": target}
-        metrics.insert(0, {"type": "Resource", "resource": resource})
+        metrics.append({"type": "Resource", "resource": resource})
     if metrics:
         spec["metrics"] = metrics
     if isinstance(notes["behavior"], dict):

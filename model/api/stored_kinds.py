@@ -200,6 +200,7 @@ _REQUIRED: Mapping[str, tuple[str, ...]] = {
 _IMMUTABLE: Mapping[str, tuple[str, ...]] = {
     CSIDriver.kind: ("spec.attachRequired", "spec.volumeLifecycleModes"),
     CSIStorageCapacity.kind: ("nodeTopology", "storageClassName"),
+    "ResourceSlice": ("spec.driver", "spec.nodeName", "spec.pool.name"),
     VolumeAttachment.kind: ("spec.attacher", "spec.source", "spec.nodeName"),
     VolumeAttributesClass.kind: ("driverName", "parameters"),
 }
@@ -214,6 +215,9 @@ def _value_at(obj: Any, path: str) -> Json:
 
 def with_spec_defaults(obj: Any) -> Any:
     """Apply the defaults of the object's spec and of the structs inside it."""
+    if isinstance(obj, StoredPodTemplate) and (template := within(obj.rest, "template")):
+        template = completed(template, {"metadata": NOTHING})  # as it is served
+        obj = evolve(obj, rest=obj.rest.set("template", template))
     if obj.kind not in _SPEC_DEFAULTS:
         return filled(obj)
     group, defaults = _SPEC_DEFAULTS[obj.kind]

@@ -29,7 +29,7 @@ from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
 from wavetank.model.apiserver.release import CURRENT, RELEASES
 from wavetank.model.client.flags import are_flags
-from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch, one_of
+from wavetank.model.cluster.edits import ApiRequest, ObjectDeletion, ObjectPatch, one_of
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import by_budget
 from wavetank.model.frozen_map import FrozenMap
@@ -178,6 +178,7 @@ class KubeConfig:
     - ``root_ca``: the PEM certificate in ``kube-root-ca.crt``; "" for a placeholder.
     - ``real_components``: the controllers and schedulers that run as real programs. Only
       ``--real`` and ``--tank-real`` can run such a cluster, and they set this field.
+    - ``requests``: HTTP requests that users may send. The generated API sessions set this field.
     """
 
     nodes: tuple[Node, ...] = (
@@ -230,6 +231,7 @@ class KubeConfig:
     disabled_admission_plugins: tuple[str, ...] = field(default=(), kw_only=True)
     root_ca: str = field(default="", kw_only=True)
     real_components: tuple[str, ...] = field(default=(), kw_only=True)
+    requests: tuple[ApiRequest, ...] = field(default=(), kw_only=True)
 
     @property
     def max_user_operations(self) -> int:

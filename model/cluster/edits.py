@@ -112,3 +112,44 @@ class ObjectDeletion:
             "" if self.grace is None else f"gracePeriodSeconds={self.grace}",
         )
         return f"{self.kind}: {', '.join(filter(None, options))}".removesuffix(": ")
+
+
+@frozen
+class ApiRequest:
+    """An HTTP request that users may send to the API server (``api_requests.py``).
+
+    - ``method``, ``query``: the HTTP method, and the query string. A list whose query ends with
+      ``&continue=`` asks for the second page.
+    - ``collection``: the path of a collection, such as ``/api/v1/namespaces/default/pods``.
+    - ``name``, ``subresource``: the object, also if a POST creates it; "" for the collection.
+    - ``body``: JSON text. A PUT without a body sends the object back as it was read.
+    - ``type``: the type of a patch.
+    - ``is_arbitrary``: the request may break any rule of the API. Otherwise, it is valid except for
+      the rules that the invariants restate, so they can judge a rejection.
+    """
+
+    method: str = field(validator=one_of("GET", "POST", "PUT", "PATCH", "DELETE"))
+    collection: str
+    name: str = ""
+    subresource: str = ""
+    query: str = ""
+    body: str = ""
+    type: str = field(default="", validator=one_of("", *PATCH_TYPES))
+    is_arbitrary: bool = True
+
+    @property
+    def target(self) -> str:
+        """The path of the object, or of the collection."""
+        return f"{self.collection}/{self.name}" if self.name else self.collection
+
+    @property
+    def url(self) -> str:
+        """The path and query of the request."""
+        path = self.collection if self.method == "POST" else self.target
+        path = f"{self.target}/{self.subresource}" if self.subresource else path
+        return f"{path}?{self.query}" if self.query else path
+
+    def summary(self) -> str:
+        """Describe the request in one line."""
+        body = self.body if len(self.body) <= 240 else f"{self.body[:237]}..."
+        return " ".join(filter(None, (self.method, self.url, self.type and f"({self.type})", body)))

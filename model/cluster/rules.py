@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.cluster.api_requests import REQUEST_RULE
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import container_rules
@@ -34,4 +35,5 @@ def plane_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
         *edit_rules(cast),
         *suspension_rules(),
         *real_component_rules(cast),
+        REQUEST_RULE,
     )

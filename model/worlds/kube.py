@@ -14,7 +14,7 @@ from wavetank.model.canonical import OutlinedForm
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cast import NOTHING_ELSE, Cast, OnNodes, brought_by
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.form import form_of, go_on_alike, outline_of
 from wavetank.model.cluster.rules import plane_rules
@@ -33,7 +33,9 @@ from wavetank.model.controllers.databases import DATABASES
 from wavetank.model.controllers.deployment import DEPLOYMENT
 from wavetank.model.controllers.descheduler import DESCHEDULER
 from wavetank.model.controllers.disruption import DISRUPTION
+from wavetank.model.controllers.endpoint_mirroring import ENDPOINT_MIRRORING
 from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUMES
 from wavetank.model.controllers.garbage_collector import (
     CONFIG_COLLECTOR,
     GARBAGE_COLLECTOR,
@@ -49,6 +51,8 @@ from wavetank.model.controllers.reader import READER
 from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.resource_claims import CLAIM_COLLECTOR, RESOURCE_CLAIMS
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
+from wavetank.model.controllers.role_aggregation import ROLE_AGGREGATION
+from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
@@ -100,6 +104,9 @@ ON_REQUEST: tuple[Controller, ...] = (
 """Optional controllers, which run only if the configuration names them or needs them."""
 
 
+ONLY_FOR_CLIENTS = (ENDPOINT_MIRRORING, EPHEMERAL_VOLUMES, ROLE_AGGREGATION, ROOT_CA_PUBLISHER)
+"""The optional controllers for clusters with HTTP clients."""
+
 PARTS = ("store", "servers.*", "processes.*", "informers.*.*", "machines.*")
 """The parts of the control plane's state. Most steps read only a few of them."""
 
@@ -126,10 +133,7 @@ def cast_of(
     always = (*_collecting(tuple(stock), extra), *extra)
     names = {each.name for each in always}
     optional = (*ON_REQUEST, *extra_schedulers, RESOURCE_CLAIMS, CLAIM_COLLECTOR)
-    if CLIENTS in names:  # imported here, so that models without clients do not load them
-        from wavetank.model.worlds.served_cluster import ONLY_FOR_CLIENTS
-
-        optional += ONLY_FOR_CLIENTS
+    optional += ONLY_FOR_CLIENTS
     on_request = [each for each in optional if each.name not in names]
     return Cast(always, on_request, brought_by(extra), on_nodes)
 

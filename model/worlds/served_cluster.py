@@ -32,13 +32,13 @@ from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
-from wavetank.model.controllers.endpoint_mirroring import ENDPOINT_MIRRORING, SKIP_MIRROR
-from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUMES
-from wavetank.model.controllers.role_aggregation import ROLE_AGGREGATION, with_aggregated_rules
-from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER, root_ca_map
+from wavetank.model.controllers.endpoint_mirroring import SKIP_MIRROR
+from wavetank.model.controllers.role_aggregation import with_aggregated_rules
+from wavetank.model.controllers.root_ca import root_ca_map
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.worlds.kube import ONLY_FOR_CLIENTS as ONLY_FOR_CLIENTS
 
 SYSTEM_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
 """The namespaces that every cluster has."""
@@ -48,8 +48,6 @@ DEFAULT_STORAGE_CLASS = StorageClass(
     "wavetank.dev/simulated",
 )
 
-ONLY_FOR_CLIENTS = (ENDPOINT_MIRRORING, EPHEMERAL_VOLUMES, ROLE_AGGREGATION, ROOT_CA_PUBLISHER)
-"""The optional controllers that only models with external clients have."""
 
 COMPLETING_CONTROLLERS = (ATTACH_DETACH, CORDON_TAINT, *ONLY_FOR_CLIENTS)
 """The optional controllers that a complete cluster runs."""

@@ -64,7 +64,7 @@ BAD = {
     "empty": ("", "truncated"),
     "a list": ("[]", "not a trace"),
     "foreign": ('{"apiVersion": "v1", "kind": "Pod"}', "not a trace"),
-    "newer": (_changed(version=6), "$.version: 6; this wavetank reads versions 1 to 5"),
+    "newer": (_changed(version=7), "$.version: 7; this wavetank reads versions 1 to 6"),
     "no version": (_without("version"), "$.version"),
     "unknown field": (_changed(evidense=[]), "$.evidense: unknown field; did you mean 'evidence'"),
     "missing field": (_without("evidence"), "$.evidence: the field is missing"),

@@ -8,6 +8,7 @@ from random import Random
 
 from attrs import field, frozen
 
+from wavetank.generation.api import sessions
 from wavetank.generation.choices import (
     Choices,
     Recipe,
@@ -60,6 +61,8 @@ def build_cluster(recipe: Recipe, source: Source = simplest) -> Cluster:
     if "template" in recipe:
         random = Random(recipe.get("seed"))
         return Cluster(random_config(random, str(recipe["template"])), recipe)
+    if recipe.get("subject") == sessions.SUBJECT:
+        return Cluster(sessions.session_config(str(recipe.get("session"))), recipe)
     if "manifests" in recipe:
         return _literal_cluster(recipe)
     choices = Choices(recipe, source)

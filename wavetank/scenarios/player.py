@@ -18,6 +18,7 @@ shell patterns.
   that request: ``send``, ``refuse_write``, ``lose_answer``, ``slow_answer``, ``suspend_handler``,
   ``delay``, ``crash``.
 - ``edit N``, ``revert N``: make or undo one of the cluster's edits.
+- ``requests``: send the configured HTTP requests in order, and settle after each write.
 - ``order N``: components take their turns in another order.
 - ``walk SEED N``: take N random steps of any kind.
 - ``ACTION [WORD...] [@N]``: take the Nth enabled action of that name whose fields contain the
@@ -40,6 +41,7 @@ from wavetank.drivers.action_sampler import ActionSampler
 from wavetank.drivers.random_walk import draw_swarm_weights, run_episode
 from wavetank.generation.clusters import Cluster
 from wavetank.generation.edits import addressed
+from wavetank.model.cluster.api_requests import configured_requests
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -212,6 +214,13 @@ class Player:
             while self._try(Send(KUBECTL)):
                 pass
 
+    def _send_requests(self) -> None:
+        for action in configured_requests(self.run.world):
+            store = self.run.world.store
+            self._force(action)
+            if self.run.world.store is not store:
+                self._settle()
+
     def _set_order(self, number: str) -> None:
         self._order = int(number)
 
@@ -375,6 +384,7 @@ _COMMANDS: dict[str, Callable[..., None]] = {
     "at": Player._at,
     "edit": Player._edit,
     "revert": Player._revert,
+    "requests": Player._send_requests,
     "order": Player._set_order,
     "walk": Player._walk,
 }

@@ -24,6 +24,7 @@ from wavetank.generation.clusters import (
 )
 from wavetank.generation.subjects import all_subjects
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.runs.run import Run
 from wavetank.scenarios.combinations import Covering, Disturbance, combinations_of
@@ -149,7 +150,7 @@ class ScenarioSearch:
 
     def offer(self, scenarios: Iterable[Scenario]) -> None:
         """Keep scenarios for mutation without playing them."""
-        self._kept += (_Kept(each, 1.0) for each in scenarios)
+        self._kept += (_Kept(each, 1.0) for each in scenarios if "session" not in each.recipe)
 
     def explore(self) -> Iterator[Outcome]:
         """Yield new scenarios forever, unless ``adapt`` skips cluster after cluster."""
@@ -164,7 +165,7 @@ class ScenarioSearch:
     def _start(self, cluster: Cluster) -> _Position | None:
         self._take_conditions()
         config = self._adapt(cluster.config)
-        if config is None:
+        if config is None or (cluster.config.requests and not self._suits_session(cluster, config)):
             return None
         try:
             run = Run(self._checker.layer, config, self._checker)
@@ -173,6 +174,11 @@ class ScenarioSearch:
             return None
         run.skip_targets(self._is_reached)
         return _Position(Player(run, evolve(cluster, config=run.config)), self._features())
+
+    def _suits_session(self, cluster: Cluster, config: Any) -> bool:
+        """Return False under a user's settings or invariants: an API session forges statuses."""
+        is_custom = any(map(is_user_declared, self._checker.invariants))
+        return not is_custom and bool(config == cluster.config)
 
     def _features(self) -> frozenset[Hashable]:
         return frozenset(self._take_conditions())

@@ -194,6 +194,8 @@ class GeneratedStarts:
 
     def _adapt(self, cluster: KubeConfig) -> Any:
         """Return the model's configuration for a cluster under the machine's options, or None."""
+        if cluster.requests:  # an API session runs no workloads for a machine to act on
+            return None
         config = cluster if self._has_scripts else evolve(self._layer.config(), kube=cluster)
         try:
             return self._restrictions.apply(self._layer, config)

@@ -15,10 +15,11 @@ from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
-TRACE_VERSION = 5
+TRACE_VERSION = 6
 """The format of new traces.
 
-Format 4 lacks an operator's rejected requests, fresh start, mocks, upgrade, failover and aimed
+Format 5 lacks users' HTTP requests in the ``kube`` model.
+Format 4 also lacks an operator's rejected requests, fresh start, mocks, upgrade, failover and aimed
 stale reads. Format 3 also lacks ``fair_time``, ``objects_read``, and rule arguments other than
 literals and API objects.
 Format 2 also lacks some settings and actions, such as a request's user and webhook

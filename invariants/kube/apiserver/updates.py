@@ -51,7 +51,7 @@ def generation_increments_on_spec_change(
     """
     for event, was, now in updated_objects(observed):
         old, new = was.metadata.generation, now.metadata.generation
-        if not old or _is_binding(event.request):
+        if not old or _is_binding(event.request) or event.kind == "PriorityClass":  # it has no spec
             continue
         marked = was.metadata.deletion_timestamp != now.metadata.deletion_timestamp
         has_changed = _spec_of(was) != _spec_of(now)
@@ -61,6 +61,8 @@ def generation_increments_on_spec_change(
                 lacking = _lacks_status_subresource(before, now)
                 has_changed |= bool(lacking) and all(lacking)
                 marked |= any(lacking)  # it depends on the version that the client wrote
+        if event.kind == "EndpointSlice":
+            marked |= was.metadata.labels != now.metadata.labels
         if event.kind == "Deployment":
             marked |= was.metadata.annotations != now.metadata.annotations
         if new != old + 1 if has_changed else new != old and not (marked and new == old + 1):

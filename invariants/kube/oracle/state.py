@@ -56,6 +56,12 @@ def has_real_components(plane: ControlPlane) -> bool:
 
 
 @depends_on("config")
+def has_http_requests(plane: ControlPlane) -> bool:
+    """Return whether users send configured HTTP requests."""
+    return bool(plane.config.requests)
+
+
+@depends_on("config")
 def has_static_pods(plane: ControlPlane) -> bool:
     """Return whether any node has a static pod. This is a predicate for ``needs=``."""
     return bool(plane.config.static_pods)

@@ -37,7 +37,7 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -196,7 +196,7 @@ def job_counts_each_pod_once(
     A pod counts again if it is adopted again, or if a user restores its labels or its tracking
     finalizer (``getValidPodsWithFilter`` in ``job_controller.go``).
     """
-    for name, job, _ in updated_jobs(observed):
+    for name, job, _ in updated_jobs(tuple(each for each in observed if each.by != KUBECTL)):
         uid, sums = job.metadata.uid, reported_counts(job.status)
         for what, count, pods in (
             ("succeeded", sums[0], ended.well),

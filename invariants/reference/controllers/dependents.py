@@ -84,10 +84,30 @@ def workload_dependent_has_owner_and_template(
     # a StatefulSet may use the template of an earlier revision
     if not isinstance(owner, StatefulSet) and not labels <= metadata.labels.items():
         yield f"{prefix} without all the labels of its template"
+    if obj.kind == "Pod" and not isinstance(owner, StatefulSet):
+        yield from (f"{prefix}, but {each}" for each in _pod_differences(owner, obj))
     if not isinstance(owner, CronJob) and not selector_matches(
         owner.spec.selector, metadata.labels
     ):
         yield f"{prefix}, but its labels do not match the selector of {owner.kind} {seen.key}"
+
+
+def _pod_differences(owner: Any, pod: Any) -> Iterator[str]:
+    """Compare what a pod inherits besides its labels and containers."""
+    metadata, template = pod.metadata, owner.spec.template
+    if not set(template.metadata.finalizers) <= set(metadata.finalizers):
+        yield "it lacks a finalizer of its template"
+    if not template.metadata.annotations.keys() <= metadata.annotations.keys():
+        yield "it lacks an annotation of its template"
+    if owner.kind == "Job" and owner.spec.is_indexed:
+        return  # its name, hostname and environment have the index
+    if metadata.generate_name != f"{owner.metadata.name}-":
+        yield f"its generateName is not {owner.metadata.name}-"
+    spec = template.spec
+    if owner.kind == "DaemonSet":
+        spec = evolve(spec, affinity=pod.spec.affinity, tolerations=pod.spec.tolerations)
+    if pod.spec != spec:
+        yield "its spec differs from its template's"
 
 
 SLOW_START_CONTROLLERS = ("replicaset-controller", "daemonset-controller", "job-controller")

@@ -49,7 +49,8 @@ def test_what_the_older_version_has_no_field_for_is_noted_and_comes_back(client:
     assert '"targetAverageValue":"1Gi"' in old["metadata"]["annotations"][f"{NOTED}metrics"]
     assert client.ask("PUT", f"{V1}/web", old)[0] == 200
     _, new = client.ask("GET", f"{V2}/web")
-    assert (new["spec"]["metrics"], "annotations" in new["metadata"]) == (metrics, False)
+    assert new["spec"]["metrics"] == metrics[::-1]  # upstream puts the CPU target last
+    assert "annotations" not in new["metadata"]
 
 
 def test_an_event_has_other_names_for_its_fields_in_its_own_group(client: Client) -> None:

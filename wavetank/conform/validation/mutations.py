@@ -9,13 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cache
-from pathlib import Path
 from random import Random
 from typing import Any, TypeAlias
 
-import yaml
-
 from wavetank.conform.kubernetes.record.sample_objects import FieldPath, samples, value_at
+from wavetank.generation.api.samples import sample_file
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, is_disabled_field
 from wavetank.model.api.schema.openapi import Field, struct, struct_of
 from wavetank.model.apiserver.json_patch import copied
@@ -54,9 +52,8 @@ _KEYS = ("", "a", "A", "Not Good", "a/b/c", "example.com/a", "a" * 64)
 _RESOURCES = ("cpu", "memory", "storage", "hugepages-2Mi", "gpu", "example.com/a", "pods", "CPU")
 
 
-@cache
 def _file() -> Any:
-    return yaml.safe_load(Path(__file__).with_name("objects.yaml").read_text(encoding="utf-8"))
+    return sample_file("all_kinds")
 
 
 @cache

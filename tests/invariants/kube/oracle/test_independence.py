@@ -37,6 +37,8 @@ READS_A_FIELD = {
     "recent",
     "store_key",
     "store_prefix",
+    "struct",
+    "struct_of",
     "target_of",
     "text_of",
     "thaw",

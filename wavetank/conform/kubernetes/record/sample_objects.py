@@ -1,33 +1,19 @@
-"""Sample objects from ``objects.yaml``, and variants of them that differ in one field.
+"""Sample objects from ``generation/api/``, and variants of them that differ in one field.
 
 Functions take JSON data and return a copy. All randomness comes from the given generator.
 """
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
-from functools import cache
-from pathlib import Path
 from random import Random
 from typing import Any
 
-import yaml
-
+from wavetank.generation.api.samples import samples as samples
 from wavetank.model.apiserver.json_patch import copied
 
 FieldPath = tuple[Any, ...]
 """The keys and indexes that lead to a part of an object."""
-
-
-@cache
-def _load_samples() -> Any:
-    return yaml.safe_load(Path(__file__).with_name("objects.yaml").read_text(encoding="utf-8"))
-
-
-def samples(section: str, namespace: str) -> list[Any]:
-    """Return the objects in a section of the file, for a sequence in this namespace."""
-    return list(json.loads(json.dumps(_load_samples()[section]).replace("NAMESPACE", namespace)))
 
 
 def field_paths(value: Any, way: FieldPath = ()) -> Iterator[FieldPath]:

@@ -1,5 +1,6 @@
 # Themes defined as data: the `first` requests are sent, followed by a sample of those in `then`.
-# Requests have the same form as under `odd` in objects.yaml. VERSION is a resourceVersion from an
+# Requests have the same form as under `odd` in generation/api/objects.yaml.
+# VERSION is a resourceVersion from an
 # earlier response; HOOKS and BUNDLE are the webhook server's URL and CA bundle, and NO_SERVER is a
 # URL that refuses connections.
 # `managed`: compare managedFields. `cached`: wait until admission has observed each write.

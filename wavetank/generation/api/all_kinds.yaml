@@ -1,4 +1,4 @@
-# Valid objects to mutate, besides the `large` ones of ../kubernetes/record/objects.yaml. Together they
+# Valid objects to mutate, besides the `large` ones of objects.yaml. Together they
 # contain every kind and, outside `status`, nearly every struct of the schema.
 
 parts:

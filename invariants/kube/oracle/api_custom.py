@@ -1,0 +1,86 @@
+"""Pruning, defaulting and validation of a custom resource by its structural schema.
+
+Source: Kubernetes documentation, Extend the Kubernetes API with CustomResourceDefinitions.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from wavetank.invariants.kube.oracle.api_objects import Lister
+
+_PRESERVES = "x-kubernetes-preserve-unknown-fields"
+_TYPES = {
+    "integer": (int,),
+    "number": (int, float),
+    "string": (str,),
+    "boolean": (bool,),
+    "array": (list,),
+    "object": (dict,),
+}
+
+
+def custom_schema(obj: Any, listed: Lister) -> Any:
+    """Return the schema of a custom resource, or None if no definition serves it."""
+    for spec in (each["spec"] for each in listed("CustomResourceDefinition").values()):
+        for version in spec["versions"] if spec["names"]["kind"] == obj["kind"] else ():
+            if f"{spec['group']}/{version['name']}" == obj["apiVersion"]:
+                root = version["schema"]["openAPIV3Schema"]
+                implied = {key: {_PRESERVES: True} for key in ("apiVersion", "kind", "metadata")}
+                return root | {"properties": root.get("properties", {}) | implied}
+    return None
+
+
+def _schema_of(schema: Any, key: str) -> Any:
+    return schema.get("properties", {}).get(key) or schema.get("additionalProperties")
+
+
+def pruned_and_defaulted(value: Any, schema: Any) -> Any:
+    """Drop unknown fields and nulls that are not allowed, and add the defaults."""
+    if isinstance(value, list):
+        return [pruned_and_defaulted(each, schema.get("items", schema)) for each in value]
+    if not isinstance(value, dict):
+        return value
+    result = {k: v["default"] for k, v in schema.get("properties", {}).items() if "default" in v}
+    for key, item in value.items():
+        inner = _schema_of(schema, key)
+        if inner and (item is not None or inner.get("nullable")):
+            result[key] = pruned_and_defaulted(item, inner)
+        elif not inner and schema.get(_PRESERVES):
+            result[key] = item
+    return result
+
+
+def schema_errors(value: Any, schema: Any, path: str = "") -> Iterator[str]:
+    """Describe each keyword of the schema that a pruned value violates."""
+    if value is None:
+        return
+    types = (
+        (int, str) if schema.get("x-kubernetes-int-or-string") else _TYPES.get(schema.get("type"))
+    )
+    if types and type(value) not in types:
+        yield f"{path[1:]} has the wrong type"
+        return
+    keys = schema.get("x-kubernetes-list-map-keys")
+    holds: dict[str, Callable[[Any], object]] = {
+        "enum": lambda values: value in values,
+        "minimum": lambda bound: value >= bound,
+        "maximum": lambda bound: value <= bound,
+        "maxLength": lambda bound: len(value) <= bound,
+        "maxItems": lambda bound: len(value) <= bound,
+        "pattern": lambda pattern: re.search(pattern, value),
+        "required": lambda names: value.keys() >= set(names),
+        "x-kubernetes-list-type": lambda name: (
+            name == "atomic"
+            or len(value) == len({str([*map(e.get, keys)] if keys else e) for e in value})
+        ),
+    }
+    yield from (
+        f"{path[1:]} violates {k}" for k in holds if k in schema and not holds[k](schema[k])
+    )
+    for index, item in enumerate(value) if isinstance(value, list) else ():
+        yield from schema_errors(item, schema.get("items", {}), f"{path}[{index}]")
+    for key, item in value.items() if isinstance(value, dict) else ():
+        yield from schema_errors(item, _schema_of(schema, key) or {}, f"{path}.{key}")

@@ -1,0 +1,367 @@
+"""The fields that defaulting, the registry and mutating admission plugins add to an object.
+
+Sources: the Kubernetes API reference, and Admission Control in Kubernetes. Defaults that the model
+lacks are left out: those of vendor volumes, pod-level requests, data sources and stored-only kinds.
+"""
+
+from __future__ import annotations
+
+from base64 import b64encode
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from wavetank.invariants.kube.oracle.api_objects import (
+    ALLOCATED,
+    Lister,
+    at,
+    by_struct,
+    copy_of,
+    structs_in,
+)
+from wavetank.model.api.schema.openapi import struct
+
+_RBAC = "rbac.authorization.k8s.io"
+_BY_GROUP: Mapping[str, Mapping[str, Any]] = {
+    "DeploymentSpec StatefulSetSpec ReplicaSetSpec ReplicationControllerSpec": {"replicas": 1},
+    "DeploymentSpec StatefulSetSpec DaemonSetSpec": {"revisionHistoryLimit": 10},
+    "DeploymentSpec": {"progressDeadlineSeconds": 600, "strategy": {}},
+    "StatefulSetSpec DaemonSetSpec": {"updateStrategy": {}},
+    "StatefulSetSpec": {
+        "podManagementPolicy": "OrderedReady",
+        "persistentVolumeClaimRetentionPolicy": {},
+    },
+    "StatefulSetPersistentVolumeClaimRetentionPolicy": {
+        "whenDeleted": "Retain",
+        "whenScaled": "Retain",
+    },
+    "DeploymentStrategy StatefulSetUpdateStrategy DaemonSetUpdateStrategy": {
+        "type": "RollingUpdate",
+        "rollingUpdate": lambda it: {} if it["type"] == "RollingUpdate" else None,
+    },
+    "RollingUpdateDeployment": {"maxSurge": "25%", "maxUnavailable": "25%"},
+    "RollingUpdateDaemonSet": {"maxSurge": 0, "maxUnavailable": 1},
+    "ReplicationControllerSpec": {"selector": lambda it: at(it, "template.metadata.labels")},
+    "CronJobSpec": {
+        "concurrencyPolicy": "Allow",
+        "successfulJobsHistoryLimit": 3,
+        "failedJobsHistoryLimit": 1,
+    },
+    "PodFailurePolicyOnPodConditionsPattern": {"status": "True"},
+    "PodSpec": {
+        "schedulerName": "default-scheduler",
+        "restartPolicy": "Always",
+        "dnsPolicy": "ClusterFirst",
+        "terminationGracePeriodSeconds": 30,
+        "serviceAccount": lambda it: it.get("serviceAccountName"),
+    },
+    "Container EphemeralContainer": {
+        "terminationMessagePath": "/dev/termination-log",
+        "terminationMessagePolicy": "File",
+        "imagePullPolicy": lambda it: "Always" if _tag(it["image"]) == "latest" else "IfNotPresent",
+    },
+    "PodStatus": {
+        "podIPs": lambda it: it.get("podIP") and [{"ip": it["podIP"]}],
+    },
+    "ContainerPort ServicePort EndpointPort NetworkPolicyPort": {"protocol": "TCP"},
+    "Probe": {
+        "timeoutSeconds": 1,
+        "periodSeconds": 10,
+        "successThreshold": 1,
+        "failureThreshold": 3,
+    },
+    "HTTPGetAction": {"scheme": "HTTP", "path": "/"},
+    "ObjectFieldSelector": {"apiVersion": "v1"},
+    "ResourceFieldSelector": {"divisor": "0"},
+    "SecretVolumeSource ConfigMapVolumeSource DownwardAPIVolumeSource ProjectedVolumeSource": {
+        "defaultMode": 0o644
+    },
+    "ServiceAccountTokenProjection": {"expirationSeconds": 3600},
+    "ServicePort": {"targetPort": lambda it: it["port"]},
+    "LoadBalancerIngress": {"ipMode": "VIP"},
+    "Secret": {"type": "Opaque"},
+    "NodeSpec": {"podCIDRs": lambda it: it.get("podCIDR") and [it["podCIDR"]]},
+    "NodeStatus": {"allocatable": lambda it: it.get("capacity")},
+    "PersistentVolumeClaim": {"apiVersion": "v1", "kind": "PersistentVolumeClaim"},
+    "Pod PersistentVolumeClaim PersistentVolume": {"status": {"phase": "Pending"}},
+    "PersistentVolumeClaimSpec PersistentVolumeSpec": {"volumeMode": "Filesystem"},
+    "PersistentVolumeSpec": {"persistentVolumeReclaimPolicy": "Retain"},
+    "PersistentVolumeStatus": {"lastPhaseTransitionTime": ALLOCATED},
+    "StorageClass": {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"},
+    "CSIDriverSpec": {
+        "attachRequired": True,
+        "volumeLifecycleModes": ["Persistent"],
+        "fsGroupPolicy": "ReadWriteOnceWithFSType",
+    },
+    "LimitRangeItem": {"defaultRequest": lambda it: it.get("default")},
+    "Namespace": {"spec": {}, "status": {"phase": "Active"}},
+    "NamespaceSpec": {"finalizers": ["kubernetes"]},
+    "HorizontalPodAutoscalerSpec": {"minReplicas": 1},
+    "NetworkPolicySpec": {"policyTypes": lambda it: ["Ingress"] + ["Egress"] * ("egress" in it)},
+    "IngressClassParametersReference": {"scope": "Cluster"},
+    "RoleRef": {"apiGroup": _RBAC},
+    "Subject": {"apiGroup": lambda it: "name" in it and it["kind"] != "ServiceAccount" and _RBAC},
+    "ValidatingWebhook MutatingWebhook": {"timeoutSeconds": 10},
+    "ValidatingWebhook MutatingWebhook MatchResources": {"matchPolicy": "Equivalent"},
+    "ValidatingWebhook MutatingWebhook ValidatingAdmissionPolicySpec": {"failurePolicy": "Fail"},
+    "MutatingWebhook": {"reinvocationPolicy": "Never"},
+    "RuleWithOperations NamedRuleWithOperations": {"scope": "*"},
+    "ServiceReference": {"port": 443},
+    "ExactDeviceRequest DeviceSubRequest": {
+        "allocationMode": "ExactCount",
+        "count": lambda it: int(it["allocationMode"] == "ExactCount"),
+    },
+    "FlowSchemaSpec": {"matchingPrecedence": 1000},
+    "CustomResourceDefinition": {"status": ALLOCATED},
+    "CustomResourceDefinitionSpec": {"conversion": {"strategy": "None"}},
+    "CustomResourceDefinitionNames": {
+        "listKind": lambda it: f"{it['kind']}List",
+        "singular": lambda it: it["kind"].lower(),
+    },
+}
+"""Defaults by the names of the structs that have them. A function derives one from the struct."""
+
+_DEFAULTS = by_struct(_BY_GROUP)
+
+SYSTEM_PRIORITIES = {"system-cluster-critical": 2 * 10**9, "system-node-critical": 2 * 10**9 + 1000}
+
+
+def _tag(image: str) -> str:
+    return image.rpartition("/")[2].partition(":")[2] or "latest"
+
+
+def _fill(part: Any, **defaults: Any) -> None:
+    for key, default in defaults.items():
+        if part.get(key) is None:
+            value = default(part) if callable(default) else default
+            part.update({} if value is None else {key: copy_of(value)})
+
+
+def defaulted(obj: Any, old: Any, listed: Lister) -> Any:
+    """Return what is stored for a requested object. ``old`` is None if it is created."""
+    obj = copy_of(obj)
+    if obj["kind"] == "PodTemplate":  # the model only stores this kind
+        return obj
+    if obj["kind"] in _BY_KIND:
+        _BY_KIND[obj["kind"]](obj, old, listed)
+    for name, _, part in structs_in(obj):
+        for key in part.keys() - struct(name).keys():
+            del part[key]
+        _fill(part, **_DEFAULTS.get(name.rpartition("/")[2], {}))
+    return obj
+
+
+def containers_in(spec: Any) -> list[Any]:
+    """Return the init containers and containers of a pod spec."""
+    return [*spec.get("initContainers", ()), *spec["containers"]]
+
+
+def container_limits(listed: Lister) -> list[Any]:
+    """Return the LimitRange items that apply to containers."""
+    items = (item for each in listed("LimitRange").values() for item in each["spec"]["limits"])
+    return [each for each in items if each["type"] == "Container"]
+
+
+def priority_class(spec: Any, listed: Lister) -> Any:
+    """Return the PriorityClass of a pod, or None if the one that it names does not exist."""
+    name, classes = spec.get("priorityClassName"), listed("PriorityClass")
+    if name:
+        return (
+            {"value": SYSTEM_PRIORITIES[name]} if name in SYSTEM_PRIORITIES else classes.get(name)
+        )
+    return next((each for each in classes.values() if each.get("globalDefault")), {"value": 0})
+
+
+def _qos_class(spec: Any) -> str:
+    amounts = [
+        [at(each, f"resources.{side}.{name}", "0") for side in ("requests", "limits")]
+        for each in ([spec] if "resources" in spec else containers_in(spec))
+        for name in ("cpu", "memory")
+    ]
+    if all(request == limit == "0" for request, limit in amounts):
+        return "BestEffort"
+    return (
+        "Guaranteed" if all(request == limit != "0" for request, limit in amounts) else "Burstable"
+    )
+
+
+def _pod(pod: Any, old: Any, listed: Lister) -> None:
+    spec = pod["spec"]
+    if old is not None:
+        _fill(spec, **{key: old["spec"].get(key) for key in ("priority", "preemptionPolicy")})
+        _fill(pod["status"], qosClass=at(old, "status.qosClass"))
+        return
+    for each in containers_in(spec):
+        resources = each.setdefault("resources", {})
+        _fill(resources, requests={}, limits={})
+        _fill(resources["requests"], **resources["limits"])
+        for item in container_limits(listed):
+            _fill(resources["limits"], **item.get("default", {}))
+            _fill(resources["requests"], **item.get("defaultRequest", {}))
+        for port in each.get("ports", ()) if spec.get("hostNetwork") else ():
+            _fill(port, hostPort=port["containerPort"])
+    for key in ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"):
+        wanted, tolerations = (
+            {"key": key, "effect": "NoExecute"},
+            spec.setdefault("tolerations", []),
+        )
+        if not any(all(e.get(k, v) == v for k, v in wanted.items()) for e in tolerations):
+            tolerations.append(wanted | {"operator": "Exists", "tolerationSeconds": 300})
+    if spec.get("terminationGracePeriodSeconds", 0) < 0:
+        spec["terminationGracePeriodSeconds"] = 1
+    chosen, runtime = (
+        priority_class(spec, listed),
+        listed("RuntimeClass").get(at(spec, "runtimeClassName")),
+    )
+    _fill(
+        spec,
+        enableServiceLinks=True,
+        priority=at(chosen, "value"),
+        priorityClassName=at(chosen, "metadata.name"),
+        preemptionPolicy=at(chosen, "preemptionPolicy", "PreemptLowerPriority"),
+        overhead=at(runtime, "overhead.podFixed"),
+        nodeSelector={},
+    )
+    _fill(spec["nodeSelector"], **at(runtime, "scheduling.nodeSelector", {}))
+    spec["tolerations"] += at(runtime, "scheduling.tolerations", [])
+    labels = at(pod, "metadata.labels", {})
+    for _, _, term in structs_in(pod) if labels else ():
+        for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
+            for key in (each for each in term.get(field, ()) if each in labels):
+                added = {"key": key, "operator": operator, "values": [labels[key]]}
+                term["labelSelector"].setdefault("matchExpressions", []).append(added)
+    pod["status"] = {"phase": "Pending", "qosClass": _qos_class(spec)}
+    if spec.get("schedulingGates"):
+        gated = {"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"}
+        pod["status"]["conditions"] = [
+            gated | dict.fromkeys(("message", "lastTransitionTime"), ALLOCATED)
+        ]
+
+
+def _job(job: Any, old: Any, listed: Lister) -> None:
+    spec = job["spec"]
+    _fill(
+        spec,
+        completions=None if "parallelism" in spec else 1,
+        parallelism=1,
+        completionMode="NonIndexed",
+        backoffLimit=2**31 - 1 if "backoffLimitPerIndex" in spec else 6,
+        podReplacementPolicy="Failed" if "podFailurePolicy" in spec else "TerminatingOrFailed",
+    )
+    labels = spec["template"].setdefault("metadata", {}).setdefault("labels", {})
+    for prefix in () if spec.get("manualSelector") else ("batch.kubernetes.io/", ""):
+        _fill(
+            labels,
+            **{f"{prefix}controller-uid": ALLOCATED, f"{prefix}job-name": job["metadata"]["name"]},
+        )
+        _fill(spec, selector={"matchLabels": {f"{prefix}controller-uid": ALLOCATED}})
+    _labels_from_template(job, old, listed)
+
+
+def _labels_from_template(obj: Any, old: Any, listed: Lister) -> None:
+    _fill(obj["metadata"], labels=at(obj, "spec.template.metadata.labels"))
+
+
+def _service(service: Any, old: Any, listed: Lister) -> None:
+    """Set the fields that the type needs, and clear the unchanged ones that it no longer needs."""
+    spec, was = service["spec"], at(old, "spec", {})
+
+    def settle(is_needed: object, **defaults: Any) -> None:
+        _fill(spec, **defaults if is_needed else {})
+        for key in () if is_needed else defaults:
+            if spec.get(key) == was.get(key):
+                spec.pop(key, None)
+
+    _fill(spec, type="ClusterIP", sessionAffinity="None")
+    is_balanced, is_headless = spec["type"] == "LoadBalancer", spec.get("clusterIP") == "None"
+    has_node_ports = is_balanced or spec["type"] == "NodePort"
+    policy = "RequireDualStack" if is_headless and "selector" not in spec else "SingleStack"
+    address = {"clusterIP": ALLOCATED, "clusterIPs": [], "ipFamilies": [], "ipFamilyPolicy": policy}
+    kept = {key: was.get(key, default) for key, default in address.items()}
+    settle(spec["type"] != "ExternalName", internalTrafficPolicy="Cluster", **kept)
+    if spec["type"] != "ExternalName":
+        count = 1 if spec["ipFamilyPolicy"] == "SingleStack" else 2
+        spec["ipFamilies"] = [*dict.fromkeys((*spec["ipFamilies"], "IPv4", "IPv6"))][:count]
+        addresses = [spec["clusterIP"], *spec["clusterIPs"][1:], ALLOCATED]
+        spec["clusterIPs"] = addresses[: 1 if is_headless else count]
+    settle(has_node_ports or spec.get("externalIPs"), externalTrafficPolicy="Cluster")
+    settle(is_balanced, allocateLoadBalancerNodePorts=True)
+    is_checked = is_balanced and spec["externalTrafficPolicy"] == "Local"
+    settle(is_checked, healthCheckNodePort=was.get("healthCheckNodePort", ALLOCATED))
+    affinity = {"clientIP": {"timeoutSeconds": 10800}}
+    settle(spec["sessionAffinity"] == "ClientIP", sessionAffinityConfig=affinity)
+    numbers = {each.get("name"): each.get("nodePort") for each in was.get("ports", ())}
+    for port in spec.get("ports", ()):
+        if has_node_ports and spec.get("allocateLoadBalancerNodePorts", True):
+            _fill(port, nodePort=numbers.get(port.get("name")) or ALLOCATED)
+        elif not has_node_ports and port.get("nodePort") in numbers.values():
+            port.pop("nodePort", None)
+    if not is_balanced and was.get("type") == "LoadBalancer":
+        service["status"] = {}
+
+
+def _default_class(kind: str, listed: Lister) -> str | None:
+    """Return the newest default class, and among equally old ones the first by name."""
+    key = f"{kind.lower()}.kubernetes.io/is-default-class"
+    classes = (each["metadata"] for _, each in sorted(listed(kind).items()))
+    defaults = (each for each in classes if at(each, "annotations", {}).get(key) == "true")
+    newest: Any = max(defaults, key=lambda each: at(each, "creationTimestamp", ""), default={})
+    return str(newest["name"]) if newest else None
+
+
+def _claim(claim: Any, old: Any, listed: Lister) -> None:
+    if old is None:
+        _fill(claim["spec"], storageClassName=_default_class("StorageClass", listed))
+        claim["metadata"].setdefault("finalizers", []).append("kubernetes.io/pvc-protection")
+
+
+def _volume(volume: Any, old: Any, listed: Lister) -> None:
+    if old is None:
+        volume["metadata"].setdefault("finalizers", []).append("kubernetes.io/pv-protection")
+    elif volume["status"]["phase"] != old["status"]["phase"]:
+        volume["status"]["lastPhaseTransitionTime"] = ALLOCATED
+
+
+def _ingress(ingress: Any, old: Any, listed: Lister) -> None:
+    if old is None and "kubernetes.io/ingress.class" not in at(ingress, "metadata.annotations", ()):
+        _fill(ingress["spec"], ingressClassName=_default_class("IngressClass", listed))
+
+
+def _node(node: Any, old: Any, listed: Lister) -> None:
+    if old is None:
+        taint = {"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}
+        node.setdefault("spec", {}).setdefault("taints", []).append(taint)
+
+
+def _namespace(namespace: Any, old: Any, listed: Lister) -> None:
+    metadata = namespace["metadata"]
+    metadata.setdefault("labels", {})["kubernetes.io/metadata.name"] = metadata["name"]
+
+
+def _secret(secret: Any, old: Any, listed: Lister) -> None:
+    for key, text in secret.pop("stringData", {}).items():
+        secret.setdefault("data", {})[key] = b64encode(text.encode()).decode()
+
+
+def _autoscaler(autoscaler: Any, old: Any, listed: Lister) -> None:
+    spec, target = autoscaler["spec"], {"type": "Utilization", "averageUtilization": 80}
+    if autoscaler["apiVersion"] == "autoscaling/v2":
+        _fill(spec, metrics=[{"type": "Resource", "resource": {"name": "cpu", "target": target}}])
+    limits = {"scaleUp": {"Pods": 4, "Percent": 100}, "scaleDown": {"Percent": 100}}
+    for way, by_type in limits.items() if "behavior" in spec else ():
+        policies = [{"type": t, "value": v, "periodSeconds": 15} for t, v in by_type.items()]
+        _fill(spec["behavior"].setdefault(way, {}), selectPolicy="Max", policies=policies)
+
+
+_BY_KIND: Mapping[str, Callable[[Any, Any, Lister], None]] = {
+    "HorizontalPodAutoscaler": _autoscaler,
+    "Ingress": _ingress,
+    "Job": _job,
+    "Namespace": _namespace,
+    "Node": _node,
+    "PersistentVolume": _volume,
+    "PersistentVolumeClaim": _claim,
+    "Pod": _pod,
+    "ReplicationController": _labels_from_template,
+    "Secret": _secret,
+    "Service": _service,
+}

@@ -1,0 +1,220 @@
+"""HTTP writes: which are accepted, what they store, and what the response says.
+
+These are reference checks, because they know only the defaults and the validation rules that the
+generated sessions meet (``KubeConfig.requests``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.api_objects import (
+    at,
+    differences,
+    merge_patched,
+    owned_paths,
+    owned_value,
+    type_of,
+)
+from wavetank.invariants.kube.oracle.api_validation import object_errors
+from wavetank.invariants.kube.oracle.api_writes import Exchange, exchange_of, node_ports
+from wavetank.invariants.kube.oracle.state import has_http_requests
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.schema.openapi import Field
+from wavetank.model.api.wire import thaw
+from wavetank.model.cluster.api_requests import Exchanged
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.world import Action
+
+CONCEPTS = "Kubernetes API concepts"
+Observed = tuple[Exchanged, ...]
+
+_WITHOUT_SERVER_FIELDS = {
+    "metadata": {
+        **dict.fromkeys(("uid", "namespace", "resourceVersion", "generation", "managedFields")),
+        **dict.fromkeys(("creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds")),
+        "annotations": dict.fromkeys(
+            (
+                "deprecated.daemonset.template.generation",
+                "kubernetes.io/limit-ranger",
+                "wavetank.dev/ephemeral-claims",
+            )
+        ),
+    }
+}
+_ALLOCATIONS = ("RangeAllocation", "IPAddress")
+
+
+def _ownership(obj: Any) -> list[str]:
+    return sorted(str(each | {"time": ""}) for each in at(obj, "metadata.managedFields", ()))
+
+
+def _content_differences(expected: Any, found: Any) -> Iterator[str]:
+    one, other = (merge_patched(each, _WITHOUT_SERVER_FIELDS) for each in (expected, found))
+    return differences(one, other, Field(type_of(expected)))
+
+
+@transition(
+    "kube",
+    source=f"{CONCEPTS}: field validation; Admission Control",
+    sees=(Exchanged,),
+    needs=has_http_requests,
+)
+def apiserver_rejects_exactly_invalid_requests(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: Observed
+) -> Iterator[str]:
+    """A request fails if and only if a precondition, validation or admission forbids it."""
+    it = exchange_of(observed[0], before)
+    if not it.is_predictable:
+        is_object = it.is_accepted and it.sends_object and not it.sent.subresource
+        reasons = [(422, why) for why in object_errors(it.response)] if is_object else []
+    else:
+        reasons = list(it.rejections()) if it.sent.name else []
+        if it.sent.name and not it.is_accepted and not reasons:
+            yield f"{it.seen.sentence()}, although it is valid: {it.response.get('message')}"
+    if reasons and it.seen.code not in dict(reasons):
+        yield f"{it.seen.sentence()}; expected {reasons[0][0]}, because {reasons[0][1]}"
+
+
+@transition(
+    "kube",
+    source=f"{CONCEPTS}: updates to existing resources; API reference",
+    sees=(Exchanged,),
+    needs=has_http_requests,
+)
+def write_stores_requested_fields_and_defaults(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: Observed
+) -> Iterator[str]:
+    """A write stores what it asks for in its subresource, the defaults, and nothing else."""
+    it = exchange_of(observed[0], before)
+    if not it.is_accepted or not it.is_predictable:
+        return
+    part, errors = it.sent.subresource, list[str]()
+    if part == "binding" and not it.is_dry_run:
+        pod = thaw(it.seen.new)
+        changes = {
+            "metadata": it.body["metadata"],
+            "spec": {"nodeName": it.body["target"]["name"]},
+            "status": {"nominatedNodeName": None, "conditions": at(pod, "status.conditions")},
+        }
+        errors += _content_differences(merge_patched(it.old, changes), pod)
+        if not any(
+            (c["type"], c["status"]) == ("PodScheduled", "True")
+            for c in at(pod, "status.conditions", ())
+        ):
+            errors.append("the pod lacks the condition PodScheduled=True")
+    elif part == "scale":
+        for path in ("spec.replicas", "status.replicas"):
+            errors += differences(
+                at(it.expected, path, 0), at(it.response, path, 0), Field(""), f".{path}"
+            )
+        errors += () if it.is_dry_run else _content_differences(it.expected, thaw(it.seen.new))
+    elif it.sends_object and it.requested is not None:
+        errors += (*_content_differences(it.expected, it.response), *_metadata_errors(it))
+    if it.sent.type == "merge" and list(it.body) == ["metadata"]:  # in any version of the kind
+        for event in after.store.events_after(before.store.revision):
+            if event.previous and event.current.value.kind == it.old["kind"]:
+                was, now = (encode_object(each.value) for each in (event.previous, event.current))
+                errors += _content_differences(was | {"metadata": now["metadata"]}, now)
+    yield from (f"{it.seen.sentence()}, but {each}" for each in errors)
+
+
+def _metadata_errors(it: Exchange) -> Iterator[str]:
+    metadata = it.response["metadata"]
+    for key in ("uid", "deletionTimestamp") if it.is_create else ():
+        if key in metadata and metadata[key] == it.body["metadata"].get(key):
+            yield f"metadata.{key} is the client's value"
+    if (
+        it.is_create
+        and it.response["apiVersion"] in ("apps/v1", "batch/v1", "policy/v1")
+        and "spec" in it.response
+    ):
+        yield from differences(1, metadata.get("generation"), Field(""), ".metadata.generation")
+    if it.sent.type != "apply":
+        return
+    own = owned_paths(it.response, it.manager)[0]
+    for path in sorted(own):
+        is_reset = (path[0] == "f:status") != bool(it.sent.subresource)
+        if is_reset or owned_value(it.body, path) is None:
+            yield f"the manager owns {'.'.join(e[2:] for e in path)}, which it did not apply"
+    for key in at(it.body, "metadata.labels", ()):
+        if ("f:metadata", "f:labels", f"f:{key}") not in own:
+            yield f"the manager does not own the label {key}"
+
+
+@transition("kube", source=f"{CONCEPTS}: dry-run", sees=(Exchanged,), needs=has_http_requests)
+def dry_run_rejected_and_noop_requests_store_nothing(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: Observed
+) -> Iterator[str]:
+    """A dry run, a rejected request and an update that changes nothing leave etcd as it is."""
+    it = exchange_of(observed[0], before)
+    changed = [
+        each.key
+        for each in after.store.events_after(before.store.revision)
+        if it.is_accepted or each.current.value.kind not in _ALLOCATIONS
+    ]
+    if not changed:
+        return
+    if it.is_dry_run or not it.is_accepted:
+        yield f"{it.seen.sentence()}, which must have no effect, but it wrote {changed[0]}"
+    elif (
+        it.sends_object
+        and it.old
+        and it.seen.new
+        and not any(_content_differences(it.old, thaw(it.seen.new)))
+    ):
+        was, now = (_ownership(each) for each in (it.old, thaw(it.seen.new)))
+        job = before.object("Job", f"{it.namespace}/{it.sent.name}")
+        stores_labels = job and not job.metadata.labels  # which it had only by defaulting on read
+        if (was == now or not it.sent.body) and not (stores_labels and it.old["kind"] == "Job"):
+            yield f"{it.seen.sentence()} and changed no field, but it wrote {changed[0]}"
+
+
+@transition(
+    "kube", source=f"{CONCEPTS}: resource versions", sees=(Exchanged,), needs=has_http_requests
+)
+def http_response_matches_stored_object(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: Observed
+) -> Iterator[str]:
+    """A response is what a GET then returns, or has the resourceVersion of the deletion."""
+    it = exchange_of(observed[0], before)
+    seen, kind = it.seen, at(it.seen.new or it.old, "kind")
+    if it.is_dry_run or not it.sent.name or it.response["kind"] != kind:
+        return
+    if kind == "CustomResourceDefinition":  # its controllers write within the request
+        return
+    if seen.new is None and it.sent.method == "DELETE":
+        events = after.store.events_after(before.store.revision)
+        deleted = [
+            str(e.revision) for e in events if e.kind == "delete" and e.current.value.kind == kind
+        ]
+        if [version := at(seen.body, "metadata.resourceVersion")] != deleted:
+            yield f"{seen.sentence()} with resourceVersion {version}; it was gone at {deleted[0]}"
+    elif seen.new not in (None, seen.body):
+        for each in differences(thaw(seen.new), it.response, Field(type_of(it.response))):
+            yield f"{seen.sentence()}, but in the response {each}"
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Service ClusterIP allocation",
+    sees=(Exchanged,),
+    needs=has_http_requests,
+)
+def service_allocations_match_services(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: Observed
+) -> Iterator[str]:
+    """After each request, exactly the cluster IPs and node ports of the Services are allocated."""
+    if not observed[0].sent.collection.endswith("/services"):
+        return
+    services = [encode_object(each) for each in after.objects("Service")]
+    addresses = [ip for each in services for ip in at(each, "spec.clusterIPs", ()) if ip != "None"]
+    used = len(addresses) + sum(len(node_ports(each)) for each in services)
+    allocated = sum(len(each.given) for each in after.stored_objects("RangeAllocation"))
+    if used != allocated:
+        yield (
+            f"after {observed[0].sentence()}, Services use {used} cluster IPs and node ports, "
+            f"but {allocated} are allocated"
+        )

@@ -1,0 +1,88 @@
+"""Status conventions that hold for every component and kind.
+
+These are reference checks: a real component that patches from a stale cache can break them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, is_built_in
+from wavetank.invariants.kube.oracle.state import ApiEvents
+from wavetank.invariants.topics import Only
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+CONVENTIONS = "Kubernetes API conventions: typical status properties"
+
+_STATUS_UPDATES = Only(requests=(UpdateStatus,))
+
+
+@transition("kube", source=CONVENTIONS, sees=(ApiEvent,), only=_STATUS_UPDATES)
+def status_conditions_follow_api_conventions(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """Conditions have unique types, keep lastTransitionTime until they flip, and fit their reason.
+
+    A kubelet's times are exempt, because a pod can flip twice between two updates.
+    """
+    for seen in observed:
+        was, now = (getattr(each.status, "conditions", ()) for each in (seen.before, seen.obj))
+        if was == now or not is_built_in(seen.by):
+            continue
+        old = {each.type: each for each in was}
+        if len(now) - len({each.type for each in now}) > len(was) - len(old):
+            yield f"{seen.sentence()}: it lists a condition twice"
+        for new in () if seen.by.startswith(KUBELET_PREFIX) else (e for e in now if e not in was):
+            kept = old.get(new.type, new)
+            if kept.status == new.status and kept.last_transition_time not in (
+                None,
+                new.last_transition_time,
+            ):
+                yield f"{seen.sentence()}: it resets the lastTransitionTime of {new.type}"
+            is_verdict = "nodes are available" in new.message or "no nodes" in new.message
+            if new.type == "PodScheduled" and (new.reason == "Unschedulable") != is_verdict:
+                yield f"{seen.sentence()}: the reason {new.reason} does not fit {new.message!r}"
+
+
+@transition("kube", source=CONVENTIONS, sees=(ApiEvent,), of=("PodDisruptionBudget",))
+def pdb_condition_matches_disruptions_allowed(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
+) -> Iterator[str]:
+    """The disruption controller's DisruptionAllowed condition agrees with the budget's status."""
+    for seen in (each for each in observed if each.by.startswith("disruption-controller")):
+        status = seen.obj.status
+        is_allowed = status.disruptions_allowed > 0
+        for each in status.rest.get("conditions") or ():
+            found = each["status"] == "True", each.get("reason") == "SufficientPods"
+            is_current = each.get("observedGeneration", 0) == status.observed_generation
+            if each["type"] == "DisruptionAllowed" and (
+                found != (is_allowed,) * 2 or not is_current
+            ):
+                yield f"{seen.sentence()}: its condition {dict(each)} contradicts its status"
+
+
+@transition(
+    "kube",
+    source=CONVENTIONS,
+    sees=(Asked,),
+    only=_STATUS_UPDATES,
+    by=(KUBELET_PREFIX, "scheduler"),
+)
+def pod_status_update_keeps_qos_class(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+) -> Iterator[str]:
+    """A kubelet or scheduler sends a pod's status with the QoS class that it was created with."""
+    for seen in observed:
+        pod = getattr(seen.request, "obj", None)
+        stored = after.object(Pod, key_of(pod)) if isinstance(pod, Pod) else None
+        if pod and stored and stored.metadata.uid == pod.metadata.uid:
+            sent, expected = (each.status.rest.get("qosClass") for each in (pod, stored))
+            if sent != expected:
+                yield f"{seen.sentence()} with qosClass {sent}; the pod's is {expected}"

@@ -1,0 +1,145 @@
+"""The user operation that sends one of the HTTP requests in ``KubeConfig.requests``.
+
+Other user operations send typed requests, which bypass the HTTP layer, field management and most
+admission plugins. This one is atomic, and reads its target before and after the request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from wavetank.model.api.carried import within
+from wavetank.model.api.json_text import json_text
+from wavetank.model.api.wire import Json, freeze, thaw
+from wavetank.model.apiserver.admission.config import DEFAULT, EPHEMERAL_CLAIMS, Admission
+from wavetank.model.apiserver.api_server import follow
+from wavetank.model.apiserver.atomic import Handled, to_the_end
+from wavetank.model.apiserver.release import CURRENT
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.commit import moved_on
+from wavetank.model.cluster.edits import ApiRequest
+from wavetank.model.cluster.users import is_permitted
+from wavetank.model.domains import OpenDomain
+from wavetank.model.evolve import evolve
+from wavetank.model.program import begin
+from wavetank.model.values import frozen
+from wavetank.model.world import Action, Observation, Rule, Transition
+
+_ADMISSION = Admission((*DEFAULT, EPHEMERAL_CLAIMS))
+
+MEDIA_TYPES = {
+    "": "application/json",
+    "merge": "application/merge-patch+json",
+    "strategic": "application/strategic-merge-patch+json",
+    "json": "application/json-patch+json",
+    "apply": "application/apply-patch+yaml",
+}
+
+
+@frozen
+class SendRequest(Action):
+    """A user sends an HTTP request to the API server.
+
+    - ``request``: the index in ``KubeConfig.requests``.
+    - ``summary``: its description.
+    """
+
+    request: int
+    summary: str
+
+    def sentence(self) -> str:
+        return f"a user sends {self.summary}"
+
+
+@frozen
+class Exchanged(Observation):
+    """An HTTP request and its response.
+
+    - ``sent``: the request.
+    - ``code``, ``body``: the response. The body of a watch is the list of its pending events.
+    - ``old``, ``new``: what a GET of the object or collection returns before and after, or None.
+    """
+
+    sent: ApiRequest
+    code: int
+    body: Json
+    old: Json
+    new: Json
+
+    def sentence(self) -> str:
+        return f"{self.sent.method} {self.sent.url} returned {self.code}"
+
+
+def _with_current_cache(plane: ControlPlane) -> ControlPlane:
+    server = plane.server_of(KUBECTL)
+    while server.cache is not None and server.cache.revision < plane.store.revision:
+        server = follow(server, plane.store, plane.config.watch_window)
+    return plane if server is plane.server_of(KUBECTL) else plane.with_api_server(server)
+
+
+def _send(plane: ControlPlane, action: SendRequest) -> Transition[ControlPlane]:
+    from wavetank.model.apiserver import http, watching  # slow to import
+
+    def handle(plane: ControlPlane, request: http.HttpRequest) -> tuple[Any, Any, Any]:
+        assert cache is not None
+        handler = begin(http.serve, request, plane.clock, CURRENT, _ADMISSION)
+        return to_the_end(plane.store, cache, Handled(handler, plane.mint))
+
+    def read(plane: ControlPlane) -> Json:
+        response = handle(plane, http.HttpRequest("GET", sent.target))[2]
+        return response.body if response.ok else None
+
+    plane = _with_current_cache(evolve(plane, wishes=plane.wishes - 1))
+    sent, cache = plane.config.requests[action.request], plane.server_of(KUBECTL).cache
+    assert cache is not None
+    old = read(plane)
+    body = json_text(thaw(old)) if sent.method == "PUT" and not sent.body else sent.body
+    path = sent.url.partition("?")[0]
+    request = http.HttpRequest(
+        sent.method, path, sent.query, MEDIA_TYPES[sent.type], body=body, user_agent="kubectl"
+    )
+    if http.is_watch(request):
+        watch = watching.open_watch(request, cache)
+        if not isinstance(watch, watching.Watch):
+            return Transition(plane, (Exchanged(sent, watch.code, watch.body, old, old),))
+        events = watching.next_events(watch, cache)[1]
+        stream = freeze([{"type": each.type, "object": each.object} for each in events])
+        return Transition(plane, (Exchanged(sent, 200, stream, old, old),))
+    if sent.query.endswith("&continue="):
+        token = within(handle(plane, request)[2].body, "metadata").get("continue", "")
+        request = evolve(request, query=sent.query + token)
+    store, mint, response = handle(plane, request)
+    plane, writes = moved_on(evolve(plane, mint=mint), store, KUBECTL, request)
+    exchange = Exchanged(sent, response.code, response.body, old, read(plane) if writes else old)
+    return Transition(_with_current_cache(plane), (*writes, exchange))
+
+
+def _why_not(plane: ControlPlane, action: SendRequest) -> str | None:
+    requests = plane.config.requests
+    if plane.wishes <= 0:
+        return "no user operations are left in this run"
+    if not 0 <= action.request < len(requests):
+        return "the configuration has no such request"
+    if action.summary != requests[action.request].summary():
+        return "the configuration has another request at that index"
+    return "the API server is down" if plane.server_of(KUBECTL).cache is None else None
+
+
+def _domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+    requests = plane.config.requests
+    return range(len(requests)), OpenDomain(lambda index: (requests[index].summary(),))
+
+
+def configured_requests(plane: ControlPlane) -> Iterator[Action]:
+    """Yield the action for each configured request, in order."""
+    return (SendRequest(at, each.summary()) for at, each in enumerate(plane.config.requests))
+
+
+def _is_allowed(plane: ControlPlane) -> bool:
+    return bool(plane.config.requests) and plane.etcd is None and is_permitted(plane, SendRequest)
+
+
+REQUEST_RULE = Rule(
+    SendRequest, _send, _domains, _why_not, candidates=configured_requests, allowed=_is_allowed
+)

@@ -1,0 +1,158 @@
+"""The API sessions pass on the model, and each check reports a fault of its class."""
+
+from random import Random
+
+import pytest
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariants_for
+from wavetank.generation.api.sessions import SUBJECT, session_names
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+
+FAULTS = [
+    (
+        "apiserver_rejects_exactly_invalid_requests",
+        "patches",
+        "apiserver.json_patch._index",
+        "-places <= index",
+        "0 <= index",
+    ),
+    (
+        "apiserver_rejects_exactly_invalid_requests",
+        "pods",
+        "apiserver.subresources.bind_pod",
+        "if why is not None:",
+        "if False:",
+    ),
+    (
+        "write_stores_requested_fields_and_defaults",
+        "services",
+        "apiserver.ip_families.with_families",
+        '"RequireDualStack" if',
+        '"PreferDualStack" if',
+    ),
+    (
+        "dry_run_rejected_and_noop_requests_store_nothing",
+        "pods",
+        "apiserver.subresources.evict_pod",
+        "options.dry_run or ",
+        "",
+    ),
+    (
+        "http_response_matches_stored_object",
+        "deletions",
+        "apiserver.transaction.respond",
+        "prepared.by_update or",
+        "True or",
+    ),
+    (
+        "service_allocations_match_services",
+        "services",
+        "apiserver.rewriting.rewrite",
+        "isinstance(response, Removed)",
+        "False",
+    ),
+    (
+        "list_returns_selected_objects",
+        "collections",
+        "apiserver.listing._piece",
+        "index - 1",
+        "index",
+    ),
+    (
+        "watch_streams_selected_changes",
+        "collections",
+        "apiserver.watching._as_seen",
+        'else "ADDED"',
+        'else "MODIFIED"',
+    ),
+    (
+        "deletion_follows_its_options",
+        "deletions",
+        "apiserver.deletion.grace_of",
+        "wanted = 1",
+        "wanted = 0",
+    ),
+    (
+        "derived_objects_match_their_source",
+        "mirroring",
+        "controllers.endpoint_mirroring.reconcile",
+        " and not service.spec.selector",
+        "",
+    ),
+    (
+        "pdb_condition_matches_disruptions_allowed",
+        "budgets",
+        "controllers.disruption._with_condition",
+        "> 0",
+        ">= 0",
+    ),
+]
+STATUS_FAULTS = [
+    (
+        "status_conditions_follow_api_conventions",
+        {"subject": "autoscaler"},
+        "settle; wait 4; put_load @2; wait 4",
+        "controllers.autoscaling.controller._say",
+        "if unchanged else",
+        "if False else",
+    ),
+    (
+        "pod_status_update_keeps_qos_class",
+        {"subject": "job"},
+        "settle",
+        "kubelet.status.reported_status",
+        "phase=phase,",
+        "phase=phase, rest=NOTHING,",
+    ),
+    (
+        "workload_dependent_has_owner_and_template",
+        {"subject": "job"},
+        "settle",
+        "controllers.job.pods.new_pod",
+        "generate_name=name,",
+        "generate_name=name * 2,",
+    ),
+]
+
+
+def violated(scenario, name=""):
+    checked = [each for each in invariants_for(KUBE) if name in ("", each.name)]
+    outcome = ScenarioSearch(Checker.of(KUBE, checked), Random(0)).play(scenario)
+    assert outcome.run.actions
+    return [each.invariant.name for each in outcome.run.findings]
+
+
+def session(name):
+    return Scenario({"subject": SUBJECT, "session": name}, ("requests",))
+
+
+def injected(function, old, new):
+    return apply_edits([SourceEdit(*f"wavetank.model.{function}".rsplit(".", 1), old, new)])
+
+
+def test_every_session_is_a_seed():
+    assert {each.recipe.get("session") for each in shipped_seeds()} >= set(session_names())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted({each[1] for each in FAULTS} | {"workloads", "kinds-0"}))
+def test_a_session_passes_on_the_model(name):
+    assert not violated(session(name))
+
+
+@pytest.mark.parametrize(("invariant", "name", "function", "old", "new"), FAULTS)
+def test_a_fault_in_a_session_is_reported(invariant, name, function, old, new):
+    with injected(function, old, new):
+        assert violated(session(name), invariant) == [invariant]
+
+
+@pytest.mark.parametrize(("invariant", "recipe", "script", "function", "old", "new"), STATUS_FAULTS)
+def test_a_fault_in_a_component_is_reported(invariant, recipe, script, function, old, new):
+    scenario = Scenario(recipe, tuple(script.split("; ")))
+    with injected(function, old, new):
+        assert violated(scenario, invariant) == [invariant]
+    assert not violated(scenario, invariant)

@@ -1,0 +1,23 @@
+"""The YAML files of this package, which hunts and conformance recordings share."""
+
+from __future__ import annotations
+
+import json
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+
+@cache
+def sample_file(name: str) -> Any:
+    """Return the content of a file, which the caller must not modify."""
+    text = Path(__file__).with_name(f"{name}.yaml").read_text(encoding="utf-8")
+    return yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+
+
+def samples(section: str, namespace: str) -> list[Any]:
+    """Return a copy of a section of ``objects.yaml``, for use in ``namespace``."""
+    text = json.dumps(sample_file("objects")[section])
+    return list(json.loads(text.replace("NAMESPACE", namespace)))

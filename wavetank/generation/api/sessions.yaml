@@ -1,0 +1,491 @@
+# Sessions of HTTP requests. A step is `VERB[/SUBRESOURCE][?QUERY]: BODY`, and addresses the current
+# object. Each body is valid, or breaks a rule that invariants/kube/oracle/api_*.py restates.
+#
+#   create, use    make a manifest the current object; `use` sends nothing
+#   try            create it in a dry run, under another name and with these changes
+#   put            replace it by its manifest with these changes, or by what was read
+#   merge, strategic, json, apply, post, get, delete, list, deleteall
+
+parts:
+  - &c {name: c, image: "web:1"}
+  - &spec {containers: [*c]}
+  - &pod {kind: Pod, spec: *spec}
+  - &ofweb {matchLabels: {app: web}}
+  - &web {metadata: {labels: {app: web}}, spec: *spec}
+  - &workload {selector: *ofweb, template: *web}
+  - &once {spec: {restartPolicy: Never, containers: [*c]}}
+  - &claim {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+  - &ports [{port: 80}]
+  - &hold {metadata: {finalizers: [example.com/a]}}
+  - &release {metadata: {finalizers: null}}
+  - &label {metadata: {labels: {tier: a}}}
+  - &binding {kind: Binding, target: {name: n1}}
+  - &eviction {apiVersion: policy/v1, kind: Eviction}
+  - &running {status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}
+  - &default {storageclass.kubernetes.io/is-default-class: "true"}
+
+controllers:
+  budgets: [disruption-controller]
+  mirroring: [endpointslice-mirroring-controller]
+  aggregation: [clusterrole-aggregation-controller]
+  publishing: [root-ca-certificate-publisher-controller, ephemeral-volume-controller]
+
+sessions:
+  patches:
+    - create: {kind: Deployment, spec: *workload}
+    - create: {kind: Deployment, spec: *workload}
+    - strategic: {spec: {template: {spec: {containers: [{name: d, image: d, args: [a, b, c], env: [{name: A, value: a}]}]}}}}
+    - json: [{op: replace, path: /spec/template/spec/containers/0/args/-1, value: d}]
+    - json: [{op: add, path: /spec/template/spec/containers/0/args/-, value: e}, {op: add, path: /spec/template/spec/containers/0/args/-1, value: f}, {op: remove, path: /spec/template/spec/containers/-2/args/-3}]
+    - json: [{op: remove, path: /spec/template/spec/containers/0/args/9}]
+    - json: [{op: add, path: /metadata/annotations, value: {a/b: c}}, {op: copy, from: /metadata/annotations, path: /metadata/labels}, {op: move, from: /metadata/labels/a~1b, path: /metadata/labels/d}]
+    - json: [{op: replace, path: /spec/replicas, value: 2}, {op: test, path: /spec/replicas, value: 3}]
+    - json: [{op: test, path: /spec/paused, value: null}, {op: replace, path: /spec/replicas, value: 0}]
+    - strategic: {spec: {template: {spec: {containers: [{name: d, image: d, args: [z], env: [{name: B, value: b}, {name: A, value: null}]}]}}}}
+    - strategic: {spec: {template: {metadata: {annotations: {a: null, b: c}}, spec: {nodeSelector: {a: null}}}}}
+    - strategic: {spec: {template: {spec: {containers: [{name: d, $patch: delete}]}}}}
+    - strategic: {spec: {strategy: {type: Recreate}}}
+    - strategic: {spec: {strategy: {$retainKeys: [type], type: Recreate}}}
+    - strategic: {metadata: {finalizers: [example.com/a, example.com/b]}, spec: {template: {metadata: {labels: {$patch: replace, app: web, e: ""}}}}}
+    - strategic: {metadata: {finalizers: [example.com/b, example.com/c]}}
+    - strategic: {metadata: {$deleteFromPrimitiveList/finalizers: [example.com/a]}}
+    - merge: {spec: {strategy: null, replicas: null, template: {spec: {nodeSelector: {a: null, b: c}}}}}
+    - merge: {}
+    - merge: &unknown {spec: {unknown: 1, minReadySeconds: 2}}
+    - strategic?fieldValidation=Strict: *unknown
+    - create?fieldValidation=Strict: {kind: Deployment, unknown: 1, spec: *workload}
+    - use: {kind: Deployment, spec: *workload}
+    - strategic?fieldValidation=Strict: {spec: {template: {spec: {containers: [*c]}}}}
+    - merge: {metadata: {resourceVersion: "1"}, spec: {replicas: 4}}
+    - merge: {metadata: {generation: 40, creationTimestamp: "2020-01-01T00:00:00Z"}, status: {replicas: 7}}
+    - merge: {spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}}}}
+    - merge?dryRun=All: {spec: {replicas: 5}}
+    - merge/status: {spec: {replicas: 9}, status: {replicas: 2}}
+    - merge/status?dryRun=All: {status: {replicas: 3}}
+    - merge/status: {status: {readyReplicas: 4}}
+    - merge/scale: {spec: {replicas: 3}}
+    - merge/scale?dryRun=All: {spec: {replicas: 4}}
+    - merge/scale: {metadata: {resourceVersion: "1"}, spec: {replicas: 4}}
+    - merge/scale: {spec: {replicas: -1}}
+    - strategic/scale: {spec: {replicas: 0}}
+    - put: {metadata: {uid: other}}
+    - put?dryRun=All: {spec: {paused: true}}
+    - put: {spec: {minReadySeconds: 1}}
+    - try: {metadata: {uid: mine, generation: 7, deletionTimestamp: "2020-01-01T00:00:00Z"}, status: {replicas: 1}}
+    - try: {metadata: {name: x}}
+    - try: {metadata: {labels: {a: Not Good}}}
+    - try: {spec: {template: {spec: {hostNetwork: true, containers: [{<<: *c, ports: [{containerPort: 80}], resources: {limits: {cpu: "1"}}}]}}}}
+    - try: {spec: {strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 0%}}}}
+    - try: {spec: {template: {spec: {activeDeadlineSeconds: 5}}}}
+
+  apply:
+    - use: {kind: Deployment}
+    - apply/status?fieldManager=a: {status: {replicas: 1}}
+    - apply?fieldManager=a&dryRun=All: {spec: *workload}
+    - apply?fieldManager=a: &first {<<: *label, spec: {<<: *workload, replicas: 2, minReadySeconds: 1}, status: {replicas: 5}}
+    - apply?fieldManager=a: *first
+    - apply?fieldManager=b: {spec: {replicas: 3}}
+    - apply?fieldManager=b: {spec: {minReadySeconds: 1, template: {spec: {containers: [{name: d, image: d}]}}}}
+    - apply/status?fieldManager=c: {spec: {replicas: 7}, status: {replicas: 1}}
+    - merge/scale: {spec: {replicas: 4}}
+    - apply?fieldManager=a: *first
+    - apply?fieldManager=a&force=true: *first
+    - merge: {metadata: {labels: {tier: b}}}
+    - apply?fieldManager=a: *first
+    - apply?fieldManager=a: {spec: *workload}
+    - apply?fieldManager=b: {}
+    - use: {kind: ConfigMap}
+    - apply?fieldManager=a: {<<: *hold, data: {a: b, c: ""}}
+    - apply?fieldManager=b: {metadata: {finalizers: [example.com/b]}, data: {d: e}}
+    - apply?fieldManager=a: {data: {a: c}}
+    - apply?fieldManager=a: {metadata: {resourceVersion: "1"}, data: {a: d}}
+    - use: {kind: Service}
+    - apply?fieldManager=a: &served {spec: {type: NodePort, selector: {a: b}, ports: [{port: 80, protocol: TCP}]}}
+    - apply?fieldManager=a: *served
+    - apply?fieldManager=b: {spec: {selector: {c: d}}}
+
+  collections:
+    - create: {kind: Pod, metadata: {name: a, labels: {app: web, size: "2"}}, spec: {<<: *spec, nodeName: n1, terminationGracePeriodSeconds: 5}}
+    - create: {kind: Pod, metadata: {name: a, namespace: kube-system, labels: {app: web}}, spec: *spec}
+    - create: {kind: Pod, metadata: {name: b, labels: {app: ""}}, spec: {<<: *spec, nodeName: n2, hostNetwork: true}}
+    - create: {kind: Pod, metadata: {name: ab}, spec: *spec}
+    - merge: {metadata: {labels: {app: web}}}
+    - merge: {metadata: {labels: {app: null}}}
+    - get?resourceVersion=0:
+    - list?labelSelector=app:
+    - list?labelSelector=!app:
+    - list?labelSelector=app=:
+    - list?labelSelector=app!=web&resourceVersion=0:
+    - list?labelSelector=app in (web,db),size notin (1):
+    - list?fieldSelector=spec.nodeName=:
+    - list?fieldSelector=spec.nodeName!=n1,status.phase=Pending&resourceVersion=0:
+    - list?fieldSelector=spec.hostNetwork=false:
+    - list?fieldSelector=metadata.name=a:
+    - list?fieldSelector=metadata.name!=a&limit=1:
+    - list?limit=2:
+    - list?limit=3:
+    - list?limit=1&continue=:
+    - list?limit=2&continue=:
+    - list?limit=1&labelSelector=!app:
+    - list?resourceVersion=4&resourceVersionMatch=Exact:
+    - list?resourceVersion=2&resourceVersionMatch=NotOlderThan:
+    - list?resourceVersion=999999:
+    - list?watch=true:
+    - list?watch=true&resourceVersion=0&fieldSelector=metadata.name=a:
+    - list?watch=true&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan&resourceVersion=2:
+    - list?watch=true&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan&labelSelector=none:
+    - list?watch=true&sendInitialEvents=false&resourceVersionMatch=NotOlderThan:
+    - deleteall?dryRun=All:
+    - deleteall?labelSelector=!app:
+    - deleteall:
+    - list?watch=true&resourceVersion=2:
+    - list?watch=true&resourceVersion=2&labelSelector=app=web:
+    - deleteall?fieldSelector=spec.nodeName=n1: {gracePeriodSeconds: 0}
+
+  deletions:
+    - create: {kind: ConfigMap, data: {a: b}, immutable: true}
+    - merge: {data: {a: c}}
+    - merge: {immutable: false}
+    - delete: {preconditions: {uid: other}}
+    - delete: {preconditions: {resourceVersion: "1"}}
+    - delete: {dryRun: [All]}
+    - delete?dryRun=All:
+    - delete: {propagationPolicy: Foreground}
+    - merge: *hold
+    - delete:
+    - delete: {propagationPolicy: Orphan}
+    - merge?dryRun=All: *release
+    - merge: *release
+    - delete:
+    - put: {}
+    - create: {kind: Job, spec: {template: *once}}
+    - delete:
+    - delete: {propagationPolicy: Background}
+    - create: {<<: *hold, kind: Pod, spec: {<<: *spec, nodeName: n1}}
+    - delete: {gracePeriodSeconds: 60}
+    - delete: {gracePeriodSeconds: 90}
+    - merge: *release
+    - delete: {gracePeriodSeconds: -1}
+    - delete: {gracePeriodSeconds: 0}
+    - create: {kind: Namespace, metadata: {name: team}}
+    - merge: {metadata: {labels: {kubernetes.io/metadata.name: other}}}
+    - delete?dryRun=All:
+    - delete: {preconditions: {uid: other}}
+    - delete:
+    - merge: *label
+    - create: {kind: ConfigMap, metadata: {namespace: team}}
+    - create: {kind: ConfigMap, metadata: {namespace: missing}}
+    - apply?fieldManager=a: {}
+
+  pods:
+    - create: {kind: Pod, spec: {<<: *spec, schedulingGates: [{name: a}], nodeSelector: {a: b}}}
+    - try: {spec: {nodeName: n1}}
+    - try: {spec: {terminationGracePeriodSeconds: -1}}
+    - try: {spec: {hostNetwork: true, containers: [{name: c, image: "host:5000/web", ports: [{containerPort: 80}]}]}}
+    - try: {spec: {hostNetwork: true, containers: [{<<: *c, ports: [{containerPort: 80, hostPort: 81}]}]}}
+    - try: {spec: {containers: [&exact {<<: *c, resources: {limits: {cpu: "1", memory: 1Gi}}}]}}
+    - try: {spec: {containers: [*exact], initContainers: [{name: i, image: i}]}}
+    - try: {spec: {containers: [{<<: *c, resources: {requests: {cpu: "0"}}}]}}
+    - try: {spec: {containers: [{<<: *c, resources: {requests: {cpu: "2"}, limits: {cpu: "1"}}}]}}
+    - try: {spec: {containers: [{<<: *c, env: [{name: A}, {name: A}, {name: 1 b.c}], ports: [{containerPort: 53}, {containerPort: 53, protocol: UDP}]}]}}
+    - try: {spec: {containers: [{<<: *c, volumeMounts: [{name: a, mountPath: /a}]}]}}
+    - try: {spec: {initContainers: [*c]}}
+    - try: {spec: {initContainers: [&probed {name: i, image: i, startupProbe: {tcpSocket: {port: 80}}, lifecycle: {preStop: {sleep: {seconds: 0}}}}]}}
+    - try: {spec: {initContainers: [{<<: *probed, restartPolicy: Always}]}}
+    - try: {spec: {tolerations: [{operator: Exists, effect: NoSchedule}, {key: node.kubernetes.io/not-ready, operator: Exists}]}}
+    - post/binding: *binding
+    - merge: {spec: {schedulingGates: [{name: b}]}}
+    - merge: {spec: {nodeSelector: {a: c}}}
+    - merge: {spec: {nodeSelector: {c: d}, schedulingGates: null}}
+    - merge: {spec: {nodeSelector: {e: f}}}
+    - merge/status: {status: {nominatedNodeName: n2}}
+    - post/binding: {<<: *binding, metadata: {uid: other}}
+    - post/binding: {<<: *binding, metadata: {resourceVersion: "1"}}
+    - post/binding?dryRun=All: *binding
+    - post/binding: {<<: *binding, metadata: {annotations: {a: b}}}
+    - post/binding: *binding
+    - strategic: {spec: {activeDeadlineSeconds: 600, containers: [{name: c, image: "web:2"}]}}
+    - merge: {spec: {activeDeadlineSeconds: 700}}
+    - merge: {spec: {activeDeadlineSeconds: null}}
+    - merge: {spec: {priority: null, preemptionPolicy: null}}
+    - strategic: {spec: {containers: [{name: c, args: [a]}]}}
+    - strategic: &debug {spec: {ephemeralContainers: [{name: e, image: e}]}}
+    - strategic/ephemeralcontainers: {<<: [*debug, *label]}
+    - merge/ephemeralcontainers: {spec: {ephemeralContainers: null}}
+    - merge/status: {status: {qosClass: Guaranteed}}
+    - merge/status: {status: {qosClass: null}}
+    - merge/status: {<<: [*running, *label]}
+    - create: {kind: PodDisruptionBudget, spec: {minAvailable: 1, selector: {}}}
+    - try: {spec: {maxUnavailable: 1}}
+    - use: *pod
+    - post/eviction: *eviction
+    - use: {kind: PodDisruptionBudget}
+    - merge/status: {status: {observedGeneration: 1, disruptionsAllowed: 2, currentHealthy: 3, desiredHealthy: 1, expectedPods: 3}}
+    - use: *pod
+    - post/eviction?dryRun=All: *eviction
+    - post/eviction: {<<: *eviction, deleteOptions: {dryRun: [All]}}
+    - post/eviction: {<<: *eviction, deleteOptions: {gracePeriodSeconds: 7}}
+    - create: {kind: Pod, metadata: {name: pending}, spec: {<<: *spec, nodeName: n1}}
+    - post/eviction: {<<: *eviction, deleteOptions: {preconditions: {uid: other}}}
+    - post/eviction: {<<: *eviction, deleteOptions: {preconditions: {resourceVersion: "1"}}}
+    - post/eviction: *eviction
+
+  services:
+    - create: {kind: Service, spec: {ports: *ports}}
+    - try: {spec: {type: NodePort}}
+    - try: {spec: {clusterIP: None, ports: null}}
+    - try: {spec: {clusterIP: None, type: LoadBalancer}}
+    - try: {spec: {externalTrafficPolicy: Local}}
+    - try: {spec: {externalTrafficPolicy: Local, externalIPs: [192.0.2.1]}}
+    - try: {spec: {externalIPs: [127.0.0.1]}}
+    - try: {spec: {ports: [{port: 80, nodePort: 30009}]}}
+    - put: {}
+    - merge/status: &balanced {status: {loadBalancer: {ingress: [{ip: 192.0.2.9}]}}}
+    - merge?dryRun=All: {spec: {type: NodePort}}
+    - merge: {spec: {type: NodePort, selector: {a: Not Good}}}
+    - merge: {spec: {ipFamilyPolicy: RequireDualStack, sessionAffinity: ClientIP}}
+    - merge: {spec: {ipFamilyPolicy: SingleStack, sessionAffinity: None}}
+    - merge: &local {spec: {type: LoadBalancer, externalTrafficPolicy: Local}}
+    - put: *local
+    - merge/status: *balanced
+    - merge: {spec: {externalTrafficPolicy: Cluster}}
+    - merge: {spec: {type: ClusterIP}}
+    - merge: {spec: {type: ExternalName, externalName: example.com.}}
+    - merge: {<<: *hold, spec: {type: NodePort, externalName: null}}
+    - delete:
+    - merge/status: *release
+    - create: {<<: *hold, kind: Service, spec: {type: LoadBalancer, externalTrafficPolicy: Local, allocateLoadBalancerNodePorts: false, ports: *ports}}
+    - delete:
+    - merge?dryRun=All: *release
+    - merge: *release
+    - create: &dns {kind: Service, metadata: {name: dns}, spec: {type: NodePort, ipFamilies: [IPv6], ports: [{name: a, port: 53}, {name: b, port: 53, protocol: UDP}]}}
+    - create: *dns
+    - create: {kind: Service, metadata: {name: bad, labels: {a: Not Good}}, spec: {type: NodePort, ports: *ports}}
+    - create: {kind: Service, metadata: {name: a}, spec: &fixed {type: LoadBalancer, allocateLoadBalancerNodePorts: false, ports: [{port: 80, nodePort: 30070}]}}
+    - delete?dryRun=All:
+    - create: {kind: Service, metadata: {name: b}, spec: *fixed}
+    - deleteall:
+
+  workloads:
+    - create: {kind: Job, spec: {suspend: true, completionMode: Indexed, completions: 2, parallelism: 2, template: *once}}
+    - try: {spec: {completions: null}}
+    - try: {spec: {completionMode: null, completions: null}}
+    - try: {spec: {completionMode: null, backoffLimitPerIndex: 1}}
+    - try: {spec: {manualSelector: true, selector: *ofweb, template: {metadata: {labels: {app: web}}}}}
+    - try: {spec: {template: {spec: {restartPolicy: Always}}}}
+    - merge: {spec: {template: {metadata: {annotations: {a: b}}, spec: {nodeSelector: {a: b}, tolerations: [{operator: Exists}], schedulingGates: [{name: a}]}}}}
+    - merge: {spec: {template: {spec: {hostname: h}}}}
+    - merge: {spec: {completions: 3, parallelism: 3, backoffLimit: 1, activeDeadlineSeconds: 900, ttlSecondsAfterFinished: 9}}
+    - merge: {spec: {completions: 4}}
+    - merge: {spec: {managedBy: example.com/a}}
+    - merge/status: {status: {startTime: "2020-01-01T00:00:00Z", failed: 1, conditions: [{type: Suspended, status: "True"}]}}
+    - merge: {spec: {suspend: false}}
+    - merge/status: {status: {startTime: "2020-01-02T00:00:00Z", conditions: [{type: Suspended, status: "False"}]}}
+    - merge/status: {status: {startTime: null}}
+    - merge/status: {status: {failed: 0}}
+    - merge/status: {status: {ready: 1}}
+    - merge: {spec: {template: {spec: {nodeSelector: {a: c}}}}}
+    - create: {kind: CronJob, spec: {schedule: "@hourly", jobTemplate: {spec: {template: *once}}}}
+    - try: {spec: {schedule: "TZ=UTC 0 0 * * *"}}
+    - try: {spec: {timeZone: Local}}
+    - try: {metadata: {name: a-name-with-fifty-three-characters-which-is-too-large}}
+    - merge: {spec: {schedule: "*/5 1-3 ? JAN sun", timeZone: Etc/GMT+1}}
+    - create: {kind: StatefulSet, spec: *workload}
+    - merge: {spec: {minReadySeconds: 1, revisionHistoryLimit: 1, ordinals: {start: 2}, persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}, updateStrategy: {type: OnDelete, rollingUpdate: null}}}
+    - merge: {spec: {serviceName: other}}
+    - merge: {spec: {podManagementPolicy: Parallel}}
+    - merge/scale: {spec: {replicas: 2}}
+    - merge/status: {status: {replicas: 1, availableReplicas: 1}}
+    - create: {kind: DaemonSet, spec: *workload}
+    - merge: {spec: {updateStrategy: {rollingUpdate: {maxSurge: 1}}}}
+    - merge: {spec: {updateStrategy: {rollingUpdate: {maxSurge: 10%, maxUnavailable: 0}}}}
+    - create: {kind: ReplicationController, spec: {template: *web}}
+    - merge/scale: {spec: {replicas: 0}}
+    - create: {kind: HorizontalPodAutoscaler, spec: {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: x}, maxReplicas: 2}}
+    - merge: {spec: {minReplicas: 3}}
+    - merge: {spec: {behavior: {scaleUp: {selectPolicy: Min}}}}
+    - create: {kind: Node}
+    - merge: {spec: {providerID: a}}
+    - merge: {spec: {providerID: b}}
+    - delete:
+    - create: {kind: Secret, data: {a: YQ==}, stringData: {a: b, c: ""}}
+    - merge: {type: example.com/a}
+    - create: {kind: Event, apiVersion: events.k8s.io/v1, regarding: {kind: Node, name: a}, reason: R, type: Normal, action: A, eventTime: "2020-01-01T00:00:00.000001Z", reportingController: example.com/c, reportingInstance: i}
+    - list?fieldSelector=reportingController=example.com/c,regarding.kind=Node:
+
+  admission:
+    - create: {kind: PersistentVolumeClaim, spec: *claim}
+    - merge: {spec: {storageClassName: a}}
+    - merge: {spec: {storageClassName: b}}
+    - create: {kind: StorageClass, metadata: {name: a, annotations: *default}, provisioner: example.com/p, allowVolumeExpansion: true}
+    - create: {kind: StorageClass, metadata: {name: b, annotations: *default}, provisioner: example.com/p}
+    - merge: {provisioner: example.com/q}
+    - use: {kind: PersistentVolumeClaim, spec: *claim}
+    - try: {}
+    - try: {spec: {storageClassName: ""}}
+    - try: {spec: {accessModes: [ReadWriteOncePod, ReadWriteOnce]}}
+    - merge: &grow {spec: {resources: {requests: {storage: 2Gi}}}}
+    - merge/status: {status: {phase: Bound, capacity: {storage: 1Gi}}}
+    - merge: *grow
+    - merge: {spec: {resources: {requests: {storage: 1Mi}}}}
+    - create: {kind: IngressClass, metadata: {name: a, annotations: &ingress {ingressclass.kubernetes.io/is-default-class: "true"}}, spec: {controller: example.com/c}}
+    - create: {kind: IngressClass, metadata: {name: b, annotations: *ingress}, spec: {controller: example.com/c}}
+    - create: {kind: Ingress, spec: {rules: [{host: "*.example.com"}]}}
+    - try: {metadata: {annotations: {kubernetes.io/ingress.class: b}}}
+    - try: {metadata: {annotations: {kubernetes.io/ingress.class: b}}, spec: {ingressClassName: b}}
+    - create: {kind: PriorityClass, metadata: {name: usual}, value: -5, globalDefault: true, preemptionPolicy: Never}
+    - merge: {description: d}
+    - merge: {value: 6}
+    - try: {}
+    - create: {kind: RuntimeClass, handler: h, overhead: {podFixed: {cpu: 100m}}, scheduling: {nodeSelector: {a: b}}}
+    - create: *pod
+    - try: {spec: {priorityClassName: system-node-critical}}
+    - try: {spec: {priorityClassName: missing}}
+    - try: {spec: {priority: 7}}
+    - try: {spec: {runtimeClassName: x, nodeSelector: {c: d}}}
+    - try: {spec: {runtimeClassName: x, nodeSelector: {a: c}}}
+    - create: {kind: LimitRange, spec: {limits: [{type: Container, min: {cpu: 100m}, max: {cpu: "2"}, default: {cpu: "1"}, defaultRequest: {cpu: 200m}}]}}
+    - use: *pod
+    - merge: *label
+    - try: {spec: {initContainers: [{name: i, image: i, resources: {limits: {cpu: "2"}}}, {name: j, image: j}]}}
+    - try: {spec: {initContainers: [{name: i, image: i, resources: {limits: {cpu: "3"}}}]}}
+    - try: {spec: {containers: [{<<: *c, resources: {requests: {cpu: 50m}}}]}}
+    - create: {kind: Namespace, metadata: {name: safe, labels: {pod-security.kubernetes.io/enforce: baseline}}}
+    - create: {kind: Deployment, metadata: {namespace: safe}, spec: {selector: *ofweb, template: {<<: *web, spec: {<<: *spec, hostPID: true}}}}
+    - create: {<<: *pod, metadata: {namespace: safe}}
+    - try: {spec: {hostPID: true}}
+    - try: {spec: {initContainers: [{name: i, image: i, securityContext: {privileged: true}}]}}
+    - try: {spec: {securityContext: {sysctls: [{name: net.ipv4.tcp_keepalive_time, value: "9"}, {name: net.ipv4.ip_local_reserved_ports, value: "9"}, {name: net.ipv4.tcp_rmem, value: "9"}]}}}
+    - try: {spec: {securityContext: {sysctls: [{name: kernel/msgmax, value: "9"}]}}}
+
+  custom:
+    - create:
+        kind: CustomResourceDefinition
+        metadata: {name: boats.example.com}
+        spec:
+          group: example.com
+          scope: Namespaced
+          names: {plural: boats, kind: Boat}
+          versions:
+            - name: v1
+              served: true
+              storage: true
+              selectableFields: [{jsonPath: .spec.size}]
+              subresources: {status: {}, scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas}}
+              schema:
+                openAPIV3Schema:
+                  type: object
+                  properties:
+                    spec: &fields
+                      type: object
+                      properties:
+                        replicas: {type: integer, default: 1, minimum: 0, maximum: 10}
+                        size: {type: string, enum: [small, large], default: small}
+                        flag: {type: string, pattern: "^[a-zä]+$", maxLength: 2}
+                        note: {type: string, nullable: true, default: none}
+                        port: {x-kubernetes-int-or-string: true}
+                        tags: {type: array, maxItems: 2, x-kubernetes-list-type: set, items: {type: string}}
+                        crew: {type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [name], items: &member {type: object, required: [name], properties: {name: {type: string}, rank: {type: number, default: 1}}}}
+                        cabins: {type: object, additionalProperties: *member}
+                        free: {type: object, x-kubernetes-preserve-unknown-fields: true, properties: {known: *member}}
+                        any: {type: array, items: {x-kubernetes-preserve-unknown-fields: true}}
+                    status: *fields
+    - create: {apiVersion: example.com/v1, kind: Boat, spec: {size: null, note: null, flag: null, unknown: 1}, status: {replicas: 2}}
+    - put:
+    - try: {spec: {replicas: 0, flag: ää, port: 50%, cabins: {a: {name: a, b: c}}, free: {a: {b: 1}, known: {name: a, b: c}}, any: [{a: b}, [{c: d}]]}}
+    - try: {spec: {replicas: 11}}
+    - try: {spec: {replicas: "1"}}
+    - try: {spec: {flag: abc}}
+    - try: {spec: {flag: A}}
+    - try: {spec: {port: true}}
+    - try: {spec: {tags: [a, a]}}
+    - try: {spec: {tags: [a, b, c]}}
+    - try: {spec: {cabins: {a: {}}}}
+    - try: {metadata: {labels: {a: Not Good}}}
+    - merge: {spec: {crew: &twins [{name: a}, {name: a, rank: 2}]}}
+    - merge: {spec: {crew: [{name: a}, {name: b, rank: 1.5}], replicas: 10}, status: {flag: a}}
+    - merge: {spec: {unknown: 1}}
+    - merge: *label
+    - merge/status: {status: {crew: *twins}}
+    - merge/status: {status: {tags: [a, a]}}
+    - merge/status: {status: {size: huge}}
+    - merge/status: {metadata: {labels: {a: b}}, spec: {flag: b}, status: {flag: a, unknown: 1}}
+    - merge/scale: {spec: {replicas: 11}}
+    - merge/scale: {spec: {replicas: 0}}
+    - apply?fieldManager=a: {spec: {port: 80, replicas: 2}}
+    - apply?fieldManager=a&force=true: {spec: {port: 80, replicas: 2}}
+    - apply?fieldManager=a: {spec: {flag: b}}
+    - list?fieldSelector=spec.size=small:
+    - list?watch=true&fieldSelector=spec.size=small:
+    - delete?dryRun=All:
+    - deleteall:
+
+  versions:  # an object keeps its content when it is patched in another version
+    - create:
+        kind: HorizontalPodAutoscaler
+        spec:
+          {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: x}, maxReplicas: 2, behavior: {scaleDown: {selectPolicy: Disabled}},
+           metrics: [{type: Pods, pods: {metric: {name: m}, target: {type: AverageValue, averageValue: "1"}}}, {type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 50}}}]}
+    - use: {kind: HorizontalPodAutoscaler, apiVersion: autoscaling/v1}
+    - merge: *label
+    - merge: {spec: {targetCPUUtilizationPercentage: 60}}
+    - create: {kind: Event, involvedObject: {kind: Pod, name: p, namespace: default}, source: {component: c}, reason: R, message: m, count: 2}
+    - use: {kind: Event, apiVersion: events.k8s.io/v1}
+    - merge: *label
+
+  quotas:
+    - create: {kind: ResourceQuota, spec: {hard: {pods: "99", services.nodeports: "99", requests.storage: 99Gi}}}
+    - merge/status: {status: {hard: {pods: "99", services.nodeports: "99", requests.storage: 99Gi}, used: {pods: "0", services.nodeports: "0", requests.storage: "0"}}}
+    - use: *pod
+    - try: {}
+    - use: {kind: Service, spec: {type: NodePort, ports: *ports}}
+    - try: {}
+    - apply?fieldManager=a&dryRun=All: {spec: {type: NodePort, ports: *ports}}
+
+  budgets:
+    - create: {<<: *pod, spec: {<<: *spec, nodeName: n1}}
+    - merge/status: *running
+    - create: {kind: PodDisruptionBudget, spec: {minAvailable: 2, selector: {}}}
+    - merge: {spec: {minAvailable: 1}}
+    - merge: {spec: {minAvailable: 0}}
+    - use: *pod
+    - delete: {gracePeriodSeconds: 0}
+
+  mirroring:
+    - create: &endpoints {kind: Endpoints, subsets: [{addresses: [{ip: 10.1.0.1, hostname: h}, {ip: "fd00::1"}], notReadyAddresses: [{ip: 10.1.0.2}], ports: *ports}]}
+    - create: &service {kind: Service, spec: {ports: *ports}}
+    - merge: {spec: {selector: {a: b}}}
+    - merge: {spec: {selector: null}}
+    - use: *endpoints
+    - merge: *label
+    - merge: {metadata: {annotations: {a: b, kubectl.kubernetes.io/last-applied-configuration: "{}", endpoints.kubernetes.io/last-change-trigger-time: "2020-01-01T00:00:00Z"}}}
+    - merge: {subsets: [{addresses: [{ip: 10.1.0.2}], ports: *ports}, {addresses: [{ip: 10.1.0.3}], ports: *ports}, {notReadyAddresses: [{ip: 10.1.0.2}], ports: [{port: 81, appProtocol: http}]}]}
+    - merge: {metadata: {labels: {endpointslice.kubernetes.io/skip-mirror: "true"}}}
+    - merge: {metadata: {labels: null}}
+    - use: {kind: EndpointSlice}
+    - deleteall:
+    - use: *endpoints
+    - delete:
+    - create: *endpoints
+    - use: *service
+    - delete:
+    - get:
+
+  aggregation:
+    - create: {kind: ClusterRole, aggregationRule: {clusterRoleSelectors: [*ofweb, {matchLabels: {tier: a}}]}}
+    - create: {kind: ClusterRole, metadata: {name: a, labels: {app: web}}, rules: [&read {apiGroups: [""], resources: [pods], verbs: [get]}]}
+    - create: {kind: ClusterRole, metadata: {name: b}, rules: [*read, {nonResourceURLs: [/healthz], verbs: [get]}]}
+    - merge: *label
+    - merge: {metadata: {labels: null}}
+    - deleteall?labelSelector=app:
+    - get:
+
+  publishing:
+    - create: {kind: Namespace, metadata: {name: team}}
+    - use: {kind: ConfigMap, metadata: {name: kube-root-ca.crt, namespace: team}}
+    - merge: {data: {ca.crt: null, a: b}}
+    - delete:
+    - create: {kind: Pod, spec: {containers: [{<<: *c, volumeDevices: [{name: a, devicePath: /a}]}], volumes: [{name: a, ephemeral: {volumeClaimTemplate: {<<: *label, spec: {<<: *claim, volumeMode: Block}}}}, {name: b, ephemeral: {volumeClaimTemplate: {spec: *claim}}}]}}
+    - use: {kind: PersistentVolumeClaim, metadata: {name: x-a}}
+    - delete:
+    - get:
