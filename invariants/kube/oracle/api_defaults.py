@@ -157,7 +157,7 @@ def containers_in(spec: Any) -> list[Any]:
 
 def container_limits(listed: Lister) -> list[Any]:
     """Return the LimitRange items that apply to containers."""
-    items = (item for each in listed("LimitRange").values() for item in each["spec"]["limits"])
+    items = (item for each in listed("LimitRange").values() for item in at(each, "spec.limits", ()))
     return [each for each in items if each["type"] == "Container"]
 
 
