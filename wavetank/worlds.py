@@ -147,6 +147,7 @@ BUILT_IN_WORLDS = (
         has_controllers=True,
         look=2_000,
         variants="wavetank.variants.network:VARIANTS",
+        swarm="wavetank.generation.network:random_config",
         summary="The kube model with kube-proxy, DNS, Ingress and client requests",
         faults_of="kube",
     ),

@@ -19,9 +19,12 @@ from typing import Any
 import attrs
 
 import wavetank.model
+from wavetank.generation.variations.boundaries import field_name, struct_of
 from wavetank.model.api.codec import layout
 from wavetank.model.api.rows import KINDS
 from wavetank.model.api.schema import openapi
+
+ROOT = Path(wavetank.model.__file__).parent
 
 COMPONENTS = ("controllers", "scheduler", "kubelet", "machines", "services", "apiserver/admission")
 
@@ -34,13 +37,14 @@ _WELL_KNOWN = re.compile(r"([\w.-]+\.)?(kubernetes|k8s)\.io/[\w.-]+")
 
 
 @cache
-def _names() -> tuple[set[str], set[str]]:
-    """Return the attributes and the strings in the source."""
-    root = Path(wavetank.model.__file__).parent
-    files = [path for each in COMPONENTS for path in (root / each).rglob("*.py")]
-    files += [path for path in root.glob("api/*.py") if not _NOT_ACCESSORS.search(path.name)]
+def _names(skipped: frozenset[str]) -> tuple[set[str], set[str]]:
+    """Return the attributes and the strings in the source, except in ``skipped`` modules."""
+    files = [path for each in COMPONENTS for path in (ROOT / each).rglob("*.py")]
+    files += [path for path in ROOT.glob("api/*.py") if not _NOT_ACCESSORS.search(path.name)]
     attributes, strings = set(), set()
-    for path in (*files, root / "apiserver/eviction.py"):
+    for path in (*files, ROOT / "apiserver/eviction.py"):
+        if path.relative_to(ROOT).as_posix() in skipped:
+            continue
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(node, ast.Attribute):
                 attributes.add(node.attr)
@@ -49,37 +53,33 @@ def _names() -> tuple[set[str], set[str]]:
     return attributes, strings
 
 
-def well_known_keys() -> set[str]:
+def well_known_keys(skipped: frozenset[str]) -> set[str]:
     """Return the labels, annotations, taints and finalizers in Kubernetes's own domains."""
-    return {each for each in _names()[1] if _WELL_KNOWN.fullmatch(each) and "/v1" not in each}
+    return {
+        each for each in _names(skipped)[1] if _WELL_KNOWN.fullmatch(each) and "/v1" not in each
+    }
 
 
-def struct_of(kind: str) -> str:
-    return openapi.struct_of(KINDS[kind].api_version, kind) or ""
-
-
-def field_name(struct: str, key: str) -> str:
-    return f"{struct.rpartition('/')[2]}.{key}"
-
-
-def read_fields(kind: str) -> dict[str, openapi.Field]:
+def read_fields(kind: str, skipped: frozenset[str]) -> dict[str, openapi.Field]:
     """Return the fields of a kind that are read, by names such as ``JobSpec.parallelism``."""
-    return dict(_read(struct_of(kind), KINDS[kind].cls, KINDS[kind].keeps_status))
+    return dict(_read(struct_of(kind), KINDS[kind].cls, KINDS[kind].keeps_status, skipped))
 
 
 @cache
-def _read(struct: str, cls: Any, has_status: bool) -> list[tuple[str, openapi.Field]]:
-    attributes, strings = _names()
+def _read(
+    struct: str, cls: Any, has_status: bool, skipped: frozenset[str]
+) -> list[tuple[str, openapi.Field]]:
+    attributes, strings = _names(skipped)
     slots = {slot.key: slot.name for slot in layout(cls)} if cls else {}
     hints = typing.get_type_hints(cls) if cls else {}
     fields, found = openapi.struct(struct), []
-    skipped = ("kind", "apiVersion", "" if has_status else "status") * ("metadata" in fields)
+    fixed = ("kind", "apiVersion", "" if has_status else "status") * ("metadata" in fields)
     for key, field in fields.items():
-        if key not in skipped and (slots[key] in attributes if key in slots else key in strings):
+        if key not in fixed and (slots[key] in attributes if key in slots else key in strings):
             found.append((field_name(struct, key), field))
             if "/" in field.type:
                 inner = next(_classes(hints.get(slots.get(key, ""))), None)
-                found += _read(field.type.lstrip("[]{}"), inner, False)
+                found += _read(field.type.lstrip("[]{}"), inner, False, skipped)
     return found
 
 

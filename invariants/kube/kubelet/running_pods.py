@@ -12,7 +12,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.containers import MIRROR_ANNOTATION, expected_phase, must_stop
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
-from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.pods import is_active, pod_requests
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -39,7 +39,9 @@ def kubelet_converges_to_bound_pods(plane: ControlPlane) -> Iterator[str]:
         for pod in () if machine.gone else machine.static:
             sandbox = machine.pods.get(pod.metadata.uid)
             has_ended = sandbox and sandbox.containers and must_stop(pod, sandbox, 0)
-            if pod.metadata.uid not in runs and not has_ended:
+            room = machine.node.status.allocatable
+            is_too_large = any(n > room.get(each, 0) for each, n in pod_requests(pod).items())
+            if pod.metadata.uid not in runs and not has_ended and not is_too_large:
                 yield f"node {name} does not run its static pod {key_of(pod)}"
         for uid, each in runs.items():
             if each.key in static_uids:

@@ -14,7 +14,6 @@ from wavetank.invariants.feasibility.problem import (
     host_ports_of,
     is_spread_node,
     spreads_of,
-    topology_domain,
 )
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests, total_requests
 from wavetank.invariants.selection import (
@@ -179,20 +178,20 @@ def _violates_topology_spread(
     eligible = [
         each
         for each in nodes.values()
-        if all(topology_domain(each, s.topology_key) for s in spreads)
+        if all(s.topology_key in each.metadata.labels for s in spreads)
     ]
     for spread in spreads:
-        here = topology_domain(node, spread.topology_key)
+        here = node.metadata.labels.get(spread.topology_key)
         if here is None:
             return True
         domains = {
-            each.metadata.name: topology_domain(each, spread.topology_key)
+            each.metadata.name: each.metadata.labels.get(spread.topology_key)
             for each in eligible
             if is_spread_node(spread, group, each)
         }
         matches = dict.fromkeys(domains.values(), 0)
         if whole_domains:
-            every = {name: topology_domain(e, spread.topology_key) for name, e in nodes.items()}
+            every = {name: e.metadata.labels.get(spread.topology_key) for name, e in nodes.items()}
             domains = {name: domain for name, domain in every.items() if domain in matches}
         for other, name in placed:
             labels, namespace = other.metadata.labels, other.metadata.namespace

@@ -44,6 +44,7 @@ Node:
     - [{op: replace, path: /spec/taints/0/value, value: db}]
     - [{op: replace, path: /spec/taints/0/value, value: web}]
   taint: [{spec: {taints: [{key: dedicated, value: web, effect: NoExecute}]}}, {spec: {taints: null}}]
+  out of service: [{spec: {taints: [{key: node.kubernetes.io/out-of-service, effect: NoExecute}]}}, {spec: {taints: null}}]
   more pods: [{status: {allocatable: {pods: "20"}, capacity: {pods: "20"}}}]
   image: [{status: {images: [{names: ["web:1"], sizeBytes: 900000000}]}}, {status: {images: null}}]
 
@@ -68,6 +69,7 @@ PersistentVolumeClaim:
   finalizer: *finalizer
   label: *label
   size: [{spec: {resources: {requests: {storage: 2Gi}}}}, {spec: {resources: {requests: {storage: 1Gi}}}}]
+  volume: [{spec: {volumeName: v1}}]
   class: [{spec: {storageClassName: standard}}]
 
 PersistentVolume:

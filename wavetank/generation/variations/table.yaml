@@ -63,10 +63,18 @@ containers:
   pod-level requests: {spec.resources.requests: {cpu: "1"}}
   pod-level only: {spec.containers.*.resources: null, spec.resources: {requests: *size, limits: *size}}
   pod-level limits: {spec.resources.limits: {cpu: "2", memory: 1Gi}}
-  restart on resize: {spec.containers.0.resizePolicy: [{resourceName: cpu, restartPolicy: RestartContainer}]}
+  restart on resize: {spec.containers.0.resizePolicy: [{resourceName: cpu, restartPolicy: RestartContainer}, {resourceName: memory, restartPolicy: NotRequired}]}
   host network: {spec.hostNetwork: true, spec.containers.0.ports+: [{containerPort: 9100}]}
   port in two protocols:
     spec.containers.0.ports+: [{containerPort: 53, hostPort: 53}, {containerPort: 53, hostPort: 53, protocol: UDP}]
+  mapped port: {spec.containers.0.ports: [{name: http, containerPort: 8080, hostPort: 80}]}
+  optional variables:
+    spec.containers.0.envFrom+: [{configMapRef: &optional {name: keys, optional: true}}, {secretRef: *optional}]
+    spec.containers.0.env+:
+      - {name: A, valueFrom: {configMapKeyRef: {<<: *optional, key: a}}}
+      - {name: B, valueFrom: {secretKeyRef: {<<: *optional, name: token, key: b}}}
+      - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+  linux: {spec.os.name: linux}
   never pulls: {spec.containers.0.imagePullPolicy: Never}
   sleeps: {spec.containers.0.command: [sleep, "20"]}
   non-root: {spec.securityContext: {runAsNonRoot: true, runAsUser: 1000}}
@@ -96,6 +104,11 @@ lifecycle:
     spec.containers.0.livenessProbe: {httpGet: {port: 8080, path: /healthz, scheme: HTTPS, host: localhost}}
     spec.containers.0.startupProbe: {grpc: {port: 8080, service: web}}
     spec.containers.0.readinessProbe: {tcpSocket: {port: 8080, host: localhost}}
+  probe timing:
+    spec.containers.0.readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1, successThreshold: 2, timeoutSeconds: 5}
+    spec.containers.0.livenessProbe: {exec: {command: [check]}, failureThreshold: 1, terminationGracePeriodSeconds: 1}
+  command hooks:
+    spec.containers.0.lifecycle: {postStart: {httpGet: {port: 8080}}, preStop: {exec: {command: [sh, -c, "drain || sleep 5"]}}}
   hostname: {spec.hostname: host, spec.subdomain: web}
   lowest deletion cost: {metadata.annotations: {controller.kubernetes.io/pod-deletion-cost: "-2147483648"}}
   highest deletion cost: {metadata.annotations: {controller.kubernetes.io/pod-deletion-cost: "2147483647"}}
@@ -135,6 +148,9 @@ placement:
       - &spread {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: web}}}
       - {<<: *spread, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: db}}}
   spread by revision: {spec.topologySpreadConstraints: [{<<: *spread, matchLabelKeys: [pod-template-hash]}]}
+  away in named namespace:
+    spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution+:
+      - {topologyKey: kubernetes.io/hostname, labelSelector: {}, namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: default}}}
   repeated toleration: {spec.tolerations+: [&spot {key: spot, operator: Exists}, *spot]}
   leaves at once: {spec.tolerations+: [&brief {operator: Exists, effect: NoExecute, tolerationSeconds: 0}]}
   two toleration times: {spec.tolerations+: [{<<: *brief, tolerationSeconds: 40}, {<<: *brief, tolerationSeconds: 10}]}
@@ -154,6 +170,19 @@ volumes:
       - {name: again, persistentVolumeClaim: {claimName: shared, readOnly: true}}
     $objects: *storage
   ephemeral: {spec.volumes+: [{name: own, ephemeral: {volumeClaimTemplate: {spec: *claim}}}]}
+  labelled ephemeral:
+    spec.volumes+:
+      - {name: own, ephemeral: {volumeClaimTemplate: {metadata: {labels: {tier: own}}, spec: {<<: *claim, volumeMode: Block}}}}
+  claim by another name: {spec.volumes+: [{name: store, persistentVolumeClaim: {claimName: shared}}], $objects: *storage}
+  optional files:
+    spec.volumes+:
+      - {name: config, configMap: {<<: *optional, items: &items [{key: a, path: file}]}}
+      - {name: token, secret: {secretName: token, optional: true, items: *items}}
+      - {name: both, projected: {sources: [{configMap: *optional}, {secret: *optional}]}}
+    spec.containers.0.volumeMounts+: [{name: config, mountPath: /config, subPath: file}, {name: token, mountPath: /token, subPathExpr: file}]
+  host path: {spec.volumes+: [{name: disk, hostPath: {path: /var/log, type: Directory}}]}
+  image: {spec.volumes+: [{name: disk, image: {reference: "data:1"}}]}
+  gce: {spec.volumes+: [{name: disk, gcePersistentDisk: {pdName: one, readOnly: true}}]}
   ebs: {spec.volumes+: [{name: disk, awsElasticBlockStore: {volumeID: one, readOnly: true}}]}
   iscsi: {spec.volumes+: [{name: disk, iscsi: {targetPortal: 192.0.2.1, iqn: "iqn.2026-01.com.example:one", lun: 0, readOnly: false}}]}
   rbd: {spec.volumes+: [{name: disk, rbd: {monitors: [192.0.2.1], pool: rbd, image: one, readOnly: false}}]}
@@ -181,6 +210,7 @@ Node:
   avoided: {spec.taints+: [{key: spot, effect: PreferNoSchedule}]}
   one key, two effects: {spec.taints+: [{key: dedicated, effect: NoSchedule}, {key: dedicated, value: web, effect: NoExecute}]}
   huge pages: {status.allocatable: {hugepages-2Mi: 2Mi}}
+  no network: {spec.taints+: [{key: node.kubernetes.io/network-unavailable, effect: NoSchedule}]}
   no gpus left: {status.allocatable: {example.com/gpu: "0"}}
   small image: {status.images+: [{names: ["web:1", "helper:1"], sizeBytes: 1}]}
 
@@ -219,11 +249,13 @@ CronJob:
   jobs with deadline: {spec.jobTemplate.spec.activeDeadlineSeconds: 5}
   named template:
     spec.jobTemplate.metadata: {name: fixed, annotations: {batch.kubernetes.io/cronjob-scheduled-timestamp: "2020-01-01T00:00:00Z"}}
+  other schedule: {spec.schedule: "*/3 * * * *"}
   time zone: {spec.timeZone: Asia/Kolkata}
   zone in schedule: {spec.schedule: "TZ=UTC * * * * *"}
 
 HorizontalPodAutoscaler:
   default metric: {spec.metrics: null}
+  lowest target: {"spec.metrics.*.resource?.target.averageUtilization?": 1}
   empty behavior: {spec.behavior: {}}
   largest steps:
     spec.behavior:
@@ -276,6 +308,10 @@ LimitRange:
 
 StorageClass:
   second default: {$copy: true, metadata.name: $name-2}
+  gce: {provisioner: kubernetes.io/gce-pd}
+  azure: {provisioner: kubernetes.io/azure-disk}
+  cinder: {provisioner: kubernetes.io/cinder}
+  two zones: {allowedTopologies: [{matchLabelExpressions: [{key: topology.kubernetes.io/zone, values: [zone-a, zone-c]}]}]}
   in-tree: {provisioner: kubernetes.io/aws-ebs, parameters: {type: gp3}}
 
 PersistentVolume:
@@ -284,12 +320,23 @@ PersistentVolume:
   region: {metadata.labels: {topology.kubernetes.io/region: region-n1}}
   old region: {metadata.labels: {failure-domain.beta.kubernetes.io/region: region-n1}}
   provisioned: {metadata.annotations: {pv.kubernetes.io/provisioned-by: disk.example.com}}
+  in a pool: {spec.nodeAffinity.required.nodeSelectorTerms: [{matchExpressions: [{key: pool, operator: Exists}]}]}
   same handle: {"spec.csi?.volumeHandle": disk}
   reserved elsewhere: {spec.claimRef: {namespace: other, name: c1}}
   ebs: {spec: {csi: null, awsElasticBlockStore: {volumeID: $name}}}
   gce: {spec: {csi: null, gcePersistentDisk: {pdName: $name}}}
   azure: {spec: {csi: null, azureDisk: {diskName: $name, diskURI: "https://example.com/$name"}}}
   cinder: {spec: {csi: null, cinder: {volumeID: $name}}}
+  local:
+    spec: {csi: null, local: {path: /data}}
+    spec.nodeAffinity.required.nodeSelectorTerms:
+      - matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [host-n1, n2]}]
+      - matchExpressions: [{key: pool, operator: Exists}]
+  iscsi: {spec: {csi: null, iscsi: {targetPortal: 192.0.2.1, iqn: "iqn.2026-01.com.example:$name", lun: 0}}}
+  rbd: {spec: {csi: null, rbd: {monitors: [192.0.2.1], image: $name}}}
+  cephfs: {spec: {csi: null, cephfs: {monitors: [192.0.2.1]}}}
+  glusterfs: {spec: {csi: null, glusterfs: {endpoints: gluster, path: $name}}}
+  azure file: {spec: {csi: null, azureFile: {secretName: keys, shareName: $name}}}
   nfs: {spec: {csi: null, nfs: {server: example.com, path: /data}}}
   host path: {spec: {csi: null, hostPath: {path: /data}}}
 
@@ -297,6 +344,7 @@ PersistentVolumeClaim:
   class annotation: *annotated
   filesystem: {spec.volumeMode: Filesystem}
   limit: {spec.resources.limits: {storage: 4Gi}}
+  names a volume: {spec.volumeName: v1}
   selected node: {metadata.annotations: {volume.kubernetes.io/selected-node: n1}}
 
 CSINode:
