@@ -44,11 +44,25 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     return (
         _has_priority_class(plane, spec)
         and not lacks_image_reference(spec)
+        and not _is_refused_by_its_node(plane, spec, namespace)
         and limited is not None
         and not _may_be_denied_by_policy(plane)
         and not is_rejected_in(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
         and all(_fits_quota(quota, limited) for quota in quotas)
+    )
+
+
+def _is_refused_by_its_node(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
+    """Return whether the spec bypasses the scheduler, and its kubelet has rejected such a pod.
+
+    A ReplicaSet then replaces its pods forever. Other invariants check each rejection.
+    """
+    return bool(spec.node_name) and any(
+        (pod.spec.node_name, pod.metadata.namespace) == (spec.node_name, namespace)
+        and pod.status.reason.startswith(("OutOf", "NodeAffinity"))
+        and [each.image for each in pod.spec.containers] == [each.image for each in spec.containers]
+        for pod in plane.objects("Pod")
     )
 
 

@@ -5,7 +5,9 @@ from attrs import evolve
 
 from tests.invariants.kube.controllers.planted_faults import (
     ROUND,
+    WEB,
     cluster,
+    with_spec,
 )
 from wavetank.defects.bank import defect_named
 from wavetank.extensions import invariants_for
@@ -13,6 +15,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
 
@@ -40,3 +43,10 @@ def test_a_wrong_owner_name_or_an_invalid_template(defect):
     config = evolve(defect_named(defect).config, controllers=())
     (target,) = KUBE.start(config).objects(config.patches[0].kind)
     recovered(config, PatchObject(0, f"default/{target.metadata.name}"))
+
+
+def test_a_template_that_names_a_node_which_rejects_its_pods():
+    elsewhere = FrozenMap({"disk": "ssd"})
+    template = with_spec(WEB.spec.template, node_name="n1", node_selector=elsewhere)
+    plane = recovered(cluster(with_spec(WEB, template=template)), ROUND)
+    assert plane.objects("Pod")[0].status.reason == "NodeAffinity"
