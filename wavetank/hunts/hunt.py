@@ -137,6 +137,7 @@ class HuntResult:
     - ``is_applicable``: whether some invariant applied to the configuration of some run.
     - ``timelines``: what the systematic search covered, if the hunt had one.
     - ``scenarios``: the seeds and combinations that it played, if it searched scenarios.
+    - ``reached``: coverage targets that some run reached. Those in neither list were impossible.
     """
 
     layer: str = field(alias="model")
@@ -164,6 +165,7 @@ class HuntResult:
     is_applicable: bool = True
     timelines: TimelineCoverage | None = None
     scenarios: ScenarioCoverage | None = None
+    reached: tuple[str, ...] = ()
 
     @property
     def why_untested(self) -> str:
@@ -356,6 +358,7 @@ class _Hunt:
             traces=tuple(cause.trace for cause in self.causes),
             counts=tuple((cause.variant, cause.times) for cause in self.causes),
             unreached=tuple(inv.name for inv, reached in self.reached.items() if not reached),
+            reached=tuple(inv.name for inv, reached in self.reached.items() if reached),
             kinds=dict(self.kinds),
             found_after=self.found_after,
             interrupted=self.interrupted,

@@ -389,7 +389,8 @@ class _ResultMerger:
         """Return everything merged so far as the result of a single hunt."""
         order, parts = self.whole.order, self.parts
         kinds = sum((Counter(part.kinds) for part in parts), Counter[str]())
-        first = parts[0].unreached if parts else ()
+        reached = dict.fromkeys(name for part in parts for name in part.reached)
+        missed = dict.fromkeys(name for part in parts for name in part.unreached)
         fields = parts[0].unchanged if parts else ()
         return HuntResult(
             model=order.layer.name,
@@ -402,7 +403,8 @@ class _ResultMerger:
             invariants=order.asked,
             traces=tuple(cause.trace for cause in self.causes),
             counts=tuple((cause.variant, cause.times) for cause in self.causes),
-            unreached=tuple(n for n in first if all(n in part.unreached for part in parts)),
+            unreached=tuple(name for name in missed if name not in reached),
+            reached=tuple(reached),
             unchanged=tuple(n for n in fields if all(n in part.unchanged for part in parts)),
             kinds=dict(kinds),
             found_after=self.found_after,
