@@ -46,12 +46,18 @@ class Rejections:
     """The ``count`` of rejections of one ``verb`` on the ``target``, a kind and a key.
 
     ``crashes``: the fault budget's positions, because a restarted process has forgotten them.
+    ``inputs``: the kinds whose writes may have outdated the sender's decision.
     """
 
     target: tuple[str, str]
     verb: str
     crashes: tuple[int, ...]
     count: int
+    inputs: frozenset[str] = frozenset()
+
+    def is_explained_by(self, write: ApiEvent) -> bool:
+        """Return whether the write is a reason to try again."""
+        return write.kind in self.inputs or self.target == (write.kind, write.key)
 
     def covers(self, request: Request) -> bool:
         """Return whether the request is such a write, whatever its body."""
@@ -59,6 +65,10 @@ class Rejections:
 
 
 RejectionsByProcess = FrozenMap[ProcessName, tuple[Rejections, ...]]
+
+
+def _watched_kinds(plane: ControlPlane, process: str) -> frozenset[str]:
+    return frozenset(each.partition("@")[0] for each in watched_streams(plane, process))
 
 
 def _is_writers_fault(plane: ControlPlane, seen: Answered) -> bool:
@@ -71,7 +81,7 @@ def _is_writers_fault(plane: ControlPlane, seen: Answered) -> bool:
         if isinstance(request, Create) and kind in FROM_TEMPLATES:
             return any(e.field.startswith("metadata.ownerReferences") for e in response.causes)
         return not plane.objects("MutatingWebhookConfiguration")
-    is_watched = any(e.partition("@")[0] == kind for e in watched_streams(plane, seen.process))
+    is_watched = kind in _watched_kinds(plane, seen.process)
     if not isinstance(request, Create):
         return is_watched or response.code == 409
     holder, owner = plane.stored_object(kind, key), controller_of(request.obj)
@@ -90,10 +100,10 @@ def predictable_rejections(
     seen: Answered | ApiEvent,
     after: ControlPlane,
 ) -> RejectionsByProcess:
-    """The avoidable rejections of each process's writes since their target was last written."""
+    """The avoidable rejections of each process's writes since it last had a reason to retry."""
     if isinstance(seen, ApiEvent):
         for name, own in rejections.items() if rejections else ():
-            kept = tuple(each for each in own if each.target != (seen.kind, seen.key))
+            kept = tuple(each for each in own if not each.is_explained_by(seen))
             if kept != own:
                 rejections = rejections.set(name, kept) if kept else rejections.discard(name)
         return rejections
@@ -107,7 +117,10 @@ def predictable_rejections(
     crashes = tuple(after.faults.position(each) for each in ("crash process", "crash node"))
     kept = tuple(each for each in rejections.get(name, ()) if each.crashes == crashes)
     count = sum(each.count for each in kept if each.covers(request))
-    latest = Rejections(target_of(request), type(request).__name__, crashes, count + 1)
+    inputs = _watched_kinds(after, name) if seen.response.code in OUTDATED else frozenset()
+    latest = Rejections(
+        target_of(request), type(request).__name__, crashes, count + 1, inputs - {"Lease"}
+    )
     others = (each for each in kept if not each.covers(request))
     return rejections.set(name, (*others, latest)[-MAX_TARGETS:])
 

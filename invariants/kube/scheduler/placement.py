@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.feasibility import Feasible, build_problem, decide_feasibility
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
 from wavetank.invariants.feasibility.results import FeasibilityResult
 from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.invariants.ghosts import ghost
@@ -338,6 +339,9 @@ def pod_stays_pending_only_if_infeasible(plane: ControlPlane) -> Iterator[str]:
         nodes = plane.objects("Node")
         if len(filter_nodes_by_volumes(plane, pod, nodes)) < len(nodes):
             continue  # the solver does not model volumes
+        has_topology = pod.spec.affinity or pod.spec.topology_spread_constraints
+        if has_topology and not all(HOSTNAME_LABEL in each.metadata.labels for each in nodes):
+            continue  # the solver takes a node's name for its missing label
         problem = build_problem(nodes, [*running, pod], whole=True)
         answer = first_fit(problem)
         if answer is not None:

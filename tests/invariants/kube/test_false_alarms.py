@@ -1,5 +1,7 @@
 """Clusters in which the unmodified model once violated an invariant."""
 
+from random import Random
+
 import pytest
 from attrs import evolve
 
@@ -18,6 +20,8 @@ from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import Scenario
 
 
 def recovered(config, *script):
@@ -50,3 +54,23 @@ def test_a_template_that_names_a_node_which_rejects_its_pods():
     template = with_spec(WEB.spec.template, node_name="n1", node_selector=elsewhere)
     plane = recovered(cluster(with_spec(WEB, template=template)), ROUND)
     assert plane.objects("Pod")[0].status.reason == "NodeAffinity"
+
+
+@pytest.mark.parametrize(
+    ("recipe", "script"),
+    [
+        (
+            {
+                "subject": "pod_affinity",
+                "nodes.zones": "ab",
+                "pods": 3,
+                "p3.rule": "spread host",
+                "vary.Node": "no hostname",
+            },
+            "delete_matching @0",
+        ),
+    ],
+)
+def test_a_generated_scenario(recipe, script):
+    search = ScenarioSearch(Checker.of(KUBE, invariants_for(KUBE)), Random(0))
+    assert not search.play(Scenario(recipe, tuple(script.split("; ")))).run.findings

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.invariants.kube.apiserver.test_updates import PLANE, event
 from tests.invariants.kube.controllers.planted_faults import (
     DAEMON_SET,
     ROUND,
@@ -14,12 +15,16 @@ from tests.invariants.kube.controllers.planted_faults import (
     play,
 )
 from wavetank.defects.source_edit import apply_edits
+from wavetank.invariants.kube.controllers.rejected_writes import predictable_rejections
 from wavetank.invariants.kube.oracle.names import is_built_in
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Create, Response, Update
+from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.users import DeletePod, Scale
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import ON_REQUEST, STOCK
 from wavetank.model.worlds.served_cluster import ONLY_FOR_CLIENTS
 
@@ -81,6 +86,15 @@ def test_an_update_with_an_old_resource_version():
 )
 def test_a_write_that_can_never_succeed(mistake, expected):
     assert_detected(FUTILE, cluster(WEB), [ROUND] * 4, [edit(*mistake)], expected)
+
+
+def test_a_write_of_a_watched_kind_explains_another_conflict():
+    name, (taken,) = "deployment-controller", PLANE.objects("ReplicaSet")
+    rejected = Answered(name, Create(taken), Response(409, "AlreadyExists"))
+    rejections = predictable_rejections(FrozenMap(), PLANE, rejected, PLANE)
+    for obj, is_kept in ((SERVICE, True), (WEB, False)):
+        write = event("updated", obj, obj, Update(obj))
+        assert bool(predictable_rejections(rejections, PLANE, write, PLANE)) == is_kept
 
 
 def test_every_built_in_process_is_checked():
