@@ -399,3 +399,17 @@ def test_a_directory_that_is_no_longer_listed_is_pruned(judge):
     }
     code, _, change = judge(old, {"k8s/apps/kustomization.yaml": "resources: [web.yaml]"})
     assert (code, change["removed"]) == (1, ["ConfigMap default/settings"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("others", [[idle() | {"metadata": {"name": "a", "namespace": "b"}}], None])
+def test_deleting_a_whole_application_passes(judge, others):
+    user = workload(pods=template(**reading("own")))
+    application = [user, service(), obj("ConfigMap", "own"), claim(), remote("1")]
+    code, _, change = judge({"k8s/a.yaml": application, "k8s/b.yaml": others}, {"k8s/a.yaml": None})
+    assert code == 0 and "Deployment default/web" in change["removed"]
+
+
+def test_deleting_an_unread_release_that_is_still_named_is_undecided(judge):
+    user = idle(args=["db.default"]) | {"metadata": {"name": "a", "namespace": "b"}}
+    assert judge([user, remote("1")], [user])[0] == 3

@@ -119,14 +119,14 @@ def test_a_finding_in_standard_input_names_its_helm_template(check, monkeypatch)
 @pytest.mark.parametrize(
     ("entry", "code"),
     [
-        ("service-selects-no-pods", 0),
-        ("{id: service-selects-no-pods, object: Service default/l*, reason: external}", 0),
+        ("service-selects-no-pods", 3),
+        ("{id: service-selects-no-pods, object: Service default/l*, reason: external}", 3),
         ("{id: service-selects-no-pods, object: Service default/other}", 1),
     ],
 )
 def test_the_configuration_file_accepts_findings(check, entry, code):
     Path(".wavetank.yaml").write_text(f"accept:\n  - {entry}\n")
-    assert check(DANGLING)[0] == code
+    assert check(DANGLING)[0] == code  # without a workload, what remains is undecided
 
 
 @pytest.mark.parametrize(

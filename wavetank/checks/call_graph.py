@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
@@ -86,6 +87,7 @@ def report_call(
         (story + "; its pods never start" * (call.blocks and is_certain),),
         fix,
         Severity.WRONG if is_certain and not call.in_file else Severity.WARNING,
+        assumes=Assumption.CALLS.unless(call.blocks or (is_certain and not call.is_imported)),
         about=kind_and_key_of(call.caller.template_of),
         field_path=call.field_path,
         subject=call.address.host,

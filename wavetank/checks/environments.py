@@ -6,6 +6,7 @@ import time
 from collections import Counter
 from collections.abc import Sequence
 from itertools import compress
+from pathlib import Path
 
 from attrs import evolve
 
@@ -19,7 +20,6 @@ from wavetank.checks.upgrade.plan import plan_upgrade, with_surroundings
 from wavetank.checks.upgrade.releases import plan_releases
 from wavetank.extensions import loaded_extensions
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.statements import facts_of
 from wavetank.inventory.installation import node_port_conflicts
 from wavetank.inventory.kinds import describe_unchecked_input
 from wavetank.inventory.workloads import kind_and_key_of
@@ -28,9 +28,10 @@ from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.located_yaml import LocatedError
 from wavetank.manifests.ordering import in_canonical_order
+from wavetank.manifests.read import Extent
+from wavetank.manifests.releases import releases_of
 from wavetank.manifests.repository import Environment, Renderer, read_repository
-from wavetank.manifests.unmodelled_kinds import find_pod_field
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
 from wavetank.support.deadlines import time_limit
 from wavetank.support.errors import BadInput
 
@@ -40,9 +41,14 @@ MAX_NAMED_ENVIRONMENTS = 3
 def prepare(environment: Environment) -> Manifests:
     """Return the input of ``check_manifests``. What an adapter rejects is listed in ``unread``."""
     manifests = environment.manifests()
+    is_dump = any(obj.metadata.uid for obj in manifests.objects)
+    if not is_dump and (environment.is_discovered or releases_of(manifests).count > 1):
+        manifests = evolve(manifests, extent=Extent.PARTIAL)
     while True:
         try:
-            return _without_port_conflicts(in_canonical_order(with_stand_ins(manifests)))
+            return _without_port_conflicts(
+                in_canonical_order(with_stand_ins(manifests)), environment
+            )
         except LocatedError as error:
             at = error.place.file, error.place.document, error.place.release
             resources = manifests.resources
@@ -57,7 +63,7 @@ def prepare(environment: Environment) -> Manifests:
             manifests = evolve(manifests, resources=kept, unread=unread)
 
 
-def _without_port_conflicts(manifests: Manifests) -> Manifests:
+def _without_port_conflicts(manifests: Manifests, environment: Environment) -> Manifests:
     """List a Service whose node port is taken as invalid, so that the rest is still checked."""
     invalid = {}
     for obj, error in node_port_conflicts(manifests):
@@ -70,7 +76,7 @@ def _without_port_conflicts(manifests: Manifests) -> Manifests:
         manifests,
         objects=tuple(compress(manifests.objects, kept)),
         places=tuple(compress(manifests.places, kept)),
-        unread=(*manifests.unread, *invalid.values()),
+        unread=(*manifests.unread, *map(environment.judge, invalid.values())),
     )
 
 
@@ -105,7 +111,8 @@ def check_environments(
     if upgrade is None or any(each.obstacle is Obstacle.INVALID for each in manifests.unread):
         return _check_each(prepared, options, renderer)  # an invalid object would seem deleted
     releases = list(plan_releases(upgrade.old, manifests, apply_with))
-    checked = check_manifests(with_surroundings(upgrade), options, upgrades=releases)
+    compared = evolve(with_surroundings(upgrade), extent=Extent.CHANGE)
+    checked = check_manifests(compared, options, upgrades=releases)
     return _undecided_if_empty(evolve(checked, upgrade=upgrade.summary, environments=(name,)))
 
 
@@ -139,11 +146,8 @@ def _check_each(
 
 
 def _undecided_if_empty(checked: CheckResult) -> CheckResult:
-    manifests = checked.manifests
-    is_operated = not loaded_extensions() and any(map(find_pod_field, manifests.resources))
-    has_idle_hooks = any(facts_of(line).about for line in manifests.passed_over)
-    has_gaps = manifests.unread or is_operated or has_idle_hooks
-    if checked.workloads or checked.is_undecided or not has_gaps:
+    has_subject = checked.upgrade or (loaded_extensions() and checked.result.episodes)
+    if checked.workloads or checked.is_undecided or (has_subject and not checked.manifests.unread):
         return checked
     return evolve(checked, not_hunted="no workload was checked: what was read contains none")
 
@@ -214,10 +218,15 @@ def _merge_findings(
 ) -> tuple[ManifestFinding, ...]:
     found: dict[object, tuple[ManifestFinding, dict[str, None]]] = {}
     for name, checked, findings in results:
+        seen: Counter[object] = Counter()
         for each in findings:
             place = object_index(checked.manifests).locate(each)
-            key = each.identities, each.weight, each.story[:1], place and (place.file, place.line)
-            found.setdefault(key, (evolve(each, place=place), {}))[1][name] = None
+            key = each.identities, each.weight, each.evidence, place and (place.file, place.line)
+            seen[key] += 1
+            # An environment of plain directories is named after only one of them.
+            is_plain = place and not place.release and not place.file.startswith(name)
+            where = str(Path(place.file).parent) if place and is_plain else name
+            found.setdefault((key, seen[key]), (evolve(each, place=place), {}))[1][where] = None
     merged = []
     for finding, names in found.values():
         named, more = list(names)[:MAX_NAMED_ENVIRONMENTS], len(names) - MAX_NAMED_ENVIRONMENTS
@@ -233,7 +242,6 @@ def _merge_manifests(parts: Sequence[Manifests]) -> Manifests:
         for each in parts
         for obj, place in zip(each.objects, each.places, strict=True)
     }
-    unread = {(u.title, u.reason, u.place.file, u.obstacle): u for e in parts for u in e.unread}
     return Manifests(
         tuple(obj for obj, _ in entries.values()),
         tuple(place for _, place in entries.values()),
@@ -243,5 +251,5 @@ def _merge_manifests(parts: Sequence[Manifests]) -> Manifests:
         tuple(dict.fromkeys(line for each in parts for line in each.passed_over)),
         resources=tuple({r.title: r for each in parts for r in each.resources}.values()),
         stand_ins=tuple({s.title: s for each in parts for s in each.stand_ins}.values()),
-        unread=tuple(unread.values()),
+        unread=distinct_unread(u for each in parts for u in each.unread),
     )

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from enum import Enum
 
 from attrs import field, frozen
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType, finding_type
 from wavetank.checks.fixes.edits import Edit
@@ -104,13 +105,15 @@ class ManifestFinding:
       gives the line number. For a field that is not set, its nearest parent is used.
     - ``place``: its location, if no field gives that, as for an object that an upgrade deletes.
 
-    Later stages decide by its structured evidence. They may compare stories, but parse none:
+    Later stages decide by its structured evidence. They neither parse nor compare stories:
 
     - ``subject``: what tells it from other findings of its type about that object, such as a port
       or a key. By default that is ``missing``.
     - ``missing``: kind and key of the absent object, if that is the cause.
     - ``meant``: kind and key of the object of the input that was evidently meant in its place.
     - ``supplier``: what may supply the absent object, which makes the finding a note.
+    - ``assumes``: what it takes for granted about the cluster or a program.
+    - ``doubts``: the assumptions that nothing corroborates, which have made it a note.
     - ``mentions``: kind and key of the other objects involved, such as the workload of a Service.
     - ``reasons``: the causes that a simulation observed.
     - ``remedies``: what the suggestion advises.
@@ -136,6 +139,8 @@ class ManifestFinding:
     missing: str = field(default="", kw_only=True)
     meant: str = field(default="", kw_only=True)
     supplier: str = field(default="", kw_only=True)
+    assumes: tuple[Assumption, ...] = field(default=(), kw_only=True)
+    doubts: tuple[Assumption, ...] = field(default=(), kw_only=True)
     mentions: tuple[str, ...] = field(default=(), kw_only=True)
     reasons: frozenset[Reason] = field(default=frozenset(), kw_only=True)
     remedies: tuple[Remedy, ...] = field(default=(), kw_only=True)
@@ -160,6 +165,11 @@ class ManifestFinding:
         """Its type's id, its object and its subject, which no unrelated change affects."""
         about = self.about or next(iter(self.mentions), "")
         return self.type.id, about, self.subject or self.missing
+
+    @property
+    def evidence(self) -> Hashable:
+        """What tells it from another finding with the same identity."""
+        return self.identity, self.field_path, self.missing, self.mentions, self.blames
 
     @property
     def identities(self) -> frozenset[tuple[str, str, str]]:

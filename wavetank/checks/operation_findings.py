@@ -11,6 +11,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
 from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
 from wavetank.checks.operations import OperationKind
@@ -73,6 +74,7 @@ class _Wording:
     suggestion: str
     weight: Severity = Severity.WRONG
     about_nodes: bool = False
+    assumes: tuple[Assumption, ...] = ()
 
     @property
     def name(self) -> str:
@@ -280,7 +282,9 @@ def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
         return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
     if isinstance(owner, DaemonSet) and owner.status.desired_number_scheduled == 1:
         suggestion = "set maxSurge: 1 and maxUnavailable: 0, if two of its pods can share a node"
-        return evolve(words, suggestion=suggestion, weight=Severity.WARNING)
+        return evolve(
+            words, assumes=(Assumption.NODES,), suggestion=suggestion, weight=Severity.WARNING
+        )
     if isinstance(owner, DaemonSet):
         limits = owner.spec.update_strategy.rolling_update
         if limits is not None and limits.max_unavailable == "100%":  # its form of Recreate
@@ -308,7 +312,7 @@ def _adapt_to_evidence(outcome: OperationFailure, words: _Wording) -> _Wording:
     if Reason.REJECTED in reasons:
         return _Wording(PODS_REJECTED, WITHIN_LIMITS)
     if Reason.CLAIM_UNBOUND in reasons:
-        return _Wording(NO_VOLUME, ADD_CLASS_OR_VOLUME)
+        return _Wording(NO_VOLUME, ADD_CLASS_OR_VOLUME, assumes=(Assumption.NO_PROVISIONER,))
     if words.type == ROLLOUT_STUCK:
         return evolve(words, suggestion=f"{allow}, or {words.suggestion}")
     return words
@@ -331,6 +335,7 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
         words.suggestion,
         words.weight,
         about_nodes=words.about_nodes,
+        assumes=words.assumes,
         about=outcome.about,
         shown=outcome.trace,
         happened=outcome.happened,

@@ -21,6 +21,7 @@ from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.fault_injection import GRACE_SECONDS, restrict_hunt, run_hunt
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.grading import grade
 from wavetank.checks.hunt_options import (
     DEFAULT_HUNT_OPTIONS,
     DEFAULT_STEPS,
@@ -41,7 +42,6 @@ from wavetank.checks.rules.operations import CHURN, PODS_REJECTED, ROLLOUT_OUTAG
 from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
-from wavetank.checks.unknown_objects import lower_if_supplied
 from wavetank.checks.upgrade.plan import Upgrade
 from wavetank.extensions import loaded_extensions
 from wavetank.hunts.budget import Budget as HuntBudget
@@ -105,7 +105,7 @@ def run_static_checks(
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
     for causes in declared("STATIC_CHECKS"):
-        yield from (lower_if_supplied(each, manifests) for each in causes(manifests))
+        yield from (grade(each, manifests) for each in causes(manifests))
 
 
 def _downgrade_for_generated_nodes(cause: ManifestFinding) -> ManifestFinding:
@@ -359,7 +359,7 @@ class _Check:
         """Keep the findings that are produced within this time."""
         with time_limit(seconds) as end, hang_watchdog():
             for finding in findings:
-                self.causes.append(finding)
+                self.causes.append(grade(finding, self.manifests))
         self.is_cut_short |= end.passed
 
     def check_statically(self) -> None:
@@ -417,7 +417,9 @@ class _Check:
         )
         self.is_cut_short |= not self.days.is_whole
         merged = merge_findings(self.causes, self.days.outcomes)
-        self.causes = list(adjust_for_generated_nodes(merged, manifests))
+        self.causes = [
+            grade(e, self.manifests) for e in adjust_for_generated_nodes(merged, manifests)
+        ]
         if self.days.is_at_rest and OperationKind.ROLLOUT in kinds:
             down = {cause.about for cause in self.causes if cause.is_a(ROLLOUT_OUTAGE)}
             for simulate in declared("TRAFFIC_CHECKS"):

@@ -14,7 +14,7 @@ from wavetank.manifests.unread import Obstacle, Unread
 
 def count_unread(unread: Iterable[Unread]) -> str:
     """Return numbers such as ``2 releases and 1 file``, or ""."""
-    distinct = {(each.title, each.is_invalid and each.place.file): each for each in unread}
+    distinct = {each.identity: each for each in unread}
     nouns = Counter(each.noun for each in distinct.values())
     return " and ".join(format_count(number, noun) for noun, number in nouns.most_common())
 

@@ -339,6 +339,7 @@ def _encode_finding(
         "weight": finding.weight.value,
         "undecided": finding.undecided,
         "about": finding.about,
+        "assumes": [each.value for each in finding.doubts or finding.assumes],
         "also_affects": list(finding.others),
         "linted_as": list(confirmed_linter_checks(finding)),
         "shown_by": list(finding.happened),

@@ -23,7 +23,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import facts_of
 from wavetank.inventory.nodes import describe_generated_nodes
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
 from wavetank.report.hunt_summary import format_covered
 from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.traces.trace import Trace
@@ -187,8 +187,7 @@ def _format_unread(checked: CheckResult) -> Iterator[str]:
         groups[None] = excluded
     for fix, group in groups.items():
         yield f"{'left out' if fix is None else 'skipped'} {count_unread(group)}:"
-        distinct = {(e.title, e.reason, e.is_invalid and e.place.file): e for e in group}
-        lines = [each.describe() for each in distinct.values()]
+        lines = [each.describe() for each in distinct_unread(group)]
         limit = len(lines) if is_verbose() else MAX_PRINTED_UNREAD
         yield from (f"  {line}" for line in lines[:limit])
         if lines[limit:]:

@@ -10,8 +10,9 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS, PLACEHOLDER_PROVISIONER
+from wavetank.inventory.placeholders import PLACEHOLDER_PROVISIONER
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.attachment import NOT_ATTACHED, is_attachable
 from wavetank.model.api.carried import text_of, within
 from wavetank.model.api.claims import BY_HAND, DEFAULT_CLASS, class_name
@@ -23,14 +24,15 @@ UNATTACHED_STORAGE = re.compile(
 )
 """Matches the names of network file systems, and of local disks, which keep pods on one node."""
 
-_STORAGE_DRIVER = re.compile(r"provisioner|^(?!secrets).*csi|longhorn|ceph|openebs|piraeus")
+_BLOCK_STORAGE = re.compile(r"longhorn|rbd|block|iscsi|\bebs|\b(gp|io)\d|rwo|managed|cinder|disk")
 
 
-def _has_only_unattached_provisioners(manifests: Manifests) -> bool:
-    """Return whether unread releases provide the storage, and their names imply no attachment."""
-    words = (w for each in manifests.unread for w in re.split(r"[\s/]", each.reason))
-    drivers = list(filter(_STORAGE_DRIVER.search, words))
-    return bool(drivers) and all(map(UNATTACHED_STORAGE.search, drivers))
+def is_storage_known(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
+    """Return whether the input has the claim's volume or class, or the class's name tells."""
+    sources, releases = _sources(manifests, claim), releases_of(manifests)
+    if class_name(claim) is None and not releases.is_deployed(claim):  # its cluster is unknown
+        sources = [each for each in sources if not releases.are_separate(each, claim)]
+    return bool(sources or _BLOCK_STORAGE.search(class_name(claim) or ""))
 
 
 def _attaches(manifests: Manifests, driver: str) -> bool:
@@ -43,18 +45,15 @@ def _attaches(manifests: Manifests, driver: str) -> bool:
 def _is_attached(manifests: Manifests, obj: Any) -> bool:
     """Return whether a volume, or the volumes of a class, have to be attached."""
     if obj.kind == "StorageClass":
-        if obj == DEFAULT_STORAGE_CLASS and _has_only_unattached_provisioners(manifests):
-            return False
         is_unknown = obj.provisioner in (PLACEHOLDER_PROVISIONER, BY_HAND)
         return _attaches(manifests, obj.metadata.name if is_unknown else obj.provisioner)
     driver = text_of(within(obj.spec.rest, "csi"), "driver")
     return is_attachable(obj) and _attaches(manifests, driver)
 
 
-def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
-    """Return whether the claim's volume may have to be attached to one node at a time."""
+def _sources(manifests: Manifests, claim: PersistentVolumeClaim) -> list[Any]:
     wanted, bound = class_name(claim), claim.spec.rest.get("volumeName")
-    sources = [
+    return [
         each
         for each in manifests.of_kind("PersistentVolume")
         if (each.metadata.name == bound if bound else wanted == (class_name(each) or ""))
@@ -64,8 +63,12 @@ def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool
         if each.metadata.name == wanted
         or (wanted is None and each.metadata.annotations.get(DEFAULT_CLASS) == "true")
     ]
-    if not sources and wanted is None and _has_only_unattached_provisioners(manifests):
-        return False
+
+
+def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
+    """Return whether the claim's volume may have to be attached to one node at a time."""
+    wanted, bound = class_name(claim), claim.spec.rest.get("volumeName")
+    sources = _sources(manifests, claim)
     if not sources:  # nothing is known of an absent volume without a class
         return bool(wanted or not bound) and _attaches(manifests, wanted or "")
     return any(_is_attached(manifests, each) for each in sources)

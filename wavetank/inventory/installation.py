@@ -16,6 +16,8 @@ from wavetank.inventory.placeholders import config_references
 from wavetank.inventory.runtime_objects import is_filled_later
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
 from wavetank.manifests import Manifests
+from wavetank.manifests.located_yaml import Defect, LocatedError
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import controller_of
@@ -137,7 +139,9 @@ def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
                     f"nodePort {number} is already allocated to {kind_and_key_of(taken[number])}; "
                     "choose a free port"
                 )
-                yield obj, evolve(place, path="spec.ports").error(why)
+                first = releases_of(manifests).place_of(taken[number]) or place
+                defect = Defect.OTHER if first.file == place.file else Defect.CONFLICT
+                yield obj, LocatedError(evolve(place, path="spec.ports"), why, defect)
                 break
 
 

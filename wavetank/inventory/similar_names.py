@@ -20,3 +20,25 @@ def is_typo(one: str, other: str) -> bool:
     if size == 1:
         return length >= (4 if len(a) != len(b) else 5)
     return size == 2 and (length >= 8 or (length >= 3 and sorted(a) == sorted(b)))
+
+
+def stem_of(name: str) -> str:
+    """Return a name without its hyphens, and without a word for Service."""
+    return re.sub(r"-?(svc|service)$|^svc-|-", "", name)
+
+
+def has_inner_words(one: str, other: str) -> bool:
+    """Return whether one name is the other with words inserted: ``a-b-db`` and ``a-db``."""
+    short, long = sorted((one.split("-"), other.split("-")), key=len)
+    return len(short) < len(long) and any(
+        short == long[:at] + long[at - len(short) :] for at in range(1, len(short))
+    )
+
+
+def is_variant(name: str, declared: str) -> bool:
+    """Return whether a name is the declared one, but for what templates add to names.
+
+    A further suffix or prefix is no variant: it usually names another component or installation.
+    """
+    is_same = stem_of(name) == stem_of(declared)
+    return is_same or declared.endswith(f"-{name}") or has_inner_words(name, declared)

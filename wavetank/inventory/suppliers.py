@@ -16,12 +16,14 @@ from wavetank.inventory.permissions import account_name_of
 from wavetank.inventory.placeholders import config_references
 from wavetank.inventory.runtime_objects import creators_of, has_named_creator
 from wavetank.inventory.similar_names import is_typo
-from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
+from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of, split_title
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
 from wavetank.manifests.repository.setup_steps import HELM_RELEASE
 from wavetank.manifests.resource import Resource, is_placeholder
 from wavetank.manifests.unmodelled_kinds import is_delivery_kind, may_create_pods
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 
 THE_CLUSTER = "the cluster"
@@ -54,29 +56,55 @@ def declared_names(manifests: Manifests) -> frozenset[str]:
     return frozenset((*objects, *resources, *generated_secrets(manifests)))
 
 
-def find_supplier(manifests: Manifests, title: str, user: str = "") -> str:
+def find_supplier(
+    manifests: Manifests, title: str, user: str = "", *, by_name: bool = False
+) -> str:
     """Return what may supply the object that ``user`` needs, or "" if nothing evidently does.
 
-    A name that is a misspelling of another in the input has no supplier.
+    A name that is a misspelling of another in the input has no supplier. ``by_name`` leaves out
+    the suppliers for which nothing speaks but that they could supply any object.
     """
-    kind, namespace, name = _parts(title)
-    found = next(_suppliers(manifests, title, user), "")
-    if not found and _is_left_to_cluster(manifests, kind, namespace):
+    kind, namespace, name = split_title(title)
+    if found := find_declaration(manifests, title, user):
+        return found
+    found = next(_suppliers(manifests, title, user, by_name), "")
+    if not (found or by_name) and _is_left_to_cluster(manifests, kind, namespace):
         found = THE_CLUSTER
     prefix = title.removesuffix(name)
     beside = (e.removeprefix(prefix) for e in declared_names(manifests) if e.startswith(prefix))
     return "" if found and any(is_typo(name, each) for each in beside) else found
 
 
-def _parts(title: str) -> tuple[str, str, str]:
-    kind, _, key = title.partition(" ")
-    namespace, _, name = key.rpartition("/")
-    return kind, namespace, name
+def find_declaration(manifests: Manifests, title: str, user: str) -> str:
+    """Return the input that declares this very object, but is invalid or is checked separately."""
+    kind, namespace, name = split_title(title)
+    if kind == "Pod":
+        return next(_selected_elsewhere(manifests, user), "")
+    if place := manifests.elsewhere.get(title):
+        return place.release or f"file {place.file}"
+    named = (each for each in manifests.unread if name and split_title(each.title)[2] == name)
+    return next((each.title for each in named if each.may_supply(kind, namespace, name)), "")
 
 
-def _suppliers(manifests: Manifests, title: str, user: str) -> Iterator[str]:
+def _selected_elsewhere(manifests: Manifests, user: str) -> Iterator[str]:
+    kind, namespace, _ = split_title(user)
+    invalid = {each.title for each in manifests.unread}
+    for obj in manifests.of_kind(kind) if kind in ("Service", "PodDisruptionBudget") else ():
+        if kind_and_key_of(obj) != user:
+            continue
+        selector = LabelSelector(obj.spec.selector) if kind == "Service" else obj.spec.selector
+        for each in manifests.unseen_pods:
+            may_meet = each.namespace == namespace or "default" in (each.namespace, namespace)
+            labels = FrozenMap({key: str(value) for key, value in each.pod_labels.items()})
+            is_rival = each.title in declared_names(manifests)
+            if may_meet and not is_rival and matches(selector, labels):
+                where = each.place.release or f"file {each.place.file}"
+                yield each.title if each.title in invalid else where
+
+
+def _suppliers(manifests: Manifests, title: str, user: str, by_name: bool = False) -> Iterator[str]:
     """Yield the possible suppliers, the most specific first."""
-    (kind, namespace, name), releases = _parts(title), releases_of(manifests)
+    (kind, namespace, name), releases = split_title(title), releases_of(manifests)
     if _CLUSTER_OBJECT.fullmatch(title) or is_placeholder(title):
         yield THE_CLUSTER
     if kind in ("Secret", "ConfigMap"):
@@ -87,8 +115,10 @@ def _suppliers(manifests: Manifests, title: str, user: str) -> Iterator[str]:
     yield from _namesakes(manifests, title, user)
     # A release can install outside its own namespace.
     for each in sorted(manifests.unread, key=lambda e: (e.namespace != namespace, -len(e.title))):
-        if not each.is_invalid and _contains(name, _parts(each.title)[2]):
+        if not each.is_invalid and _contains(name, split_title(each.title)[2]):
             yield each.title
+    if by_name:
+        return
     for creator in creators_of(manifests, kind, namespace):
         if creator.kind_and_key == user and kind != "Service":
             continue  # it does not start without the object
@@ -109,7 +139,7 @@ def _suppliers(manifests: Manifests, title: str, user: str) -> Iterator[str]:
 
 def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
     """Yield the releases with such an object, which may be installed into the right namespace."""
-    (kind, namespace, name), releases = _parts(title), releases_of(manifests)
+    (kind, namespace, name), releases = split_title(title), releases_of(manifests)
     is_movable = namespace == "default" and releases.is_undeployed(user)
     is_chart = releases.of(user).startswith("chart ")
     for obj in manifests.of_kind(kind):
@@ -123,21 +153,13 @@ def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
         ):
             yield f"depending on the install namespace, {releases.of(obj)}"
     has_no_pods = all(each.namespace != namespace for each in all_pod_sources(manifests))
-    services = (
-        e for e in manifests.of_kind("Service") if kind == "Pod" and kind_and_key_of(e) == user
-    )
-    selected = {value for each in services for value in each.spec.selector.values()}
-    selected -= {each.name for each in all_pod_sources(manifests)}
     for other, place in manifests.elsewhere.items():
-        its_kind, its_namespace, its_name = _parts(other)
+        its_kind, its_namespace, its_name = split_title(other)
         is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
         has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
         is_same |= its_kind == HELM_RELEASE and f"{name}-".startswith(f"{its_name}-")
-        is_selected = its_name in selected and its_kind in KINDS_WITH_PODS
         may_meet = is_movable or its_namespace in (namespace, "default")
-        if ((is_same or has_pods) and may_meet) or (
-            is_selected and namespace in (its_namespace, "default")
-        ):
+        if (is_same or has_pods) and may_meet:
             yield place.release or f"file {place.file}"
 
 

@@ -306,3 +306,10 @@ NO_NAMESPACE = "/"
 def kind_and_key_of(obj: Any) -> str:
     """Return the object's kind and key, such as ``Service default/web``."""
     return f"{obj.kind} {key_of(obj)}"
+
+
+def split_title(title: str) -> tuple[str, str, str]:
+    """Return the kind, namespace and name in ``Secret shop/db`` or ``ClusterRole view``."""
+    kind, _, key = title.partition(" ")
+    namespace, _, name = key.rpartition("/")
+    return kind, namespace, name

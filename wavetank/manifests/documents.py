@@ -100,6 +100,11 @@ class Document:
         return self.get("metadata.namespace") or current_namespace()
 
     @cached_property
+    def pod_labels(self) -> dict[str, Any]:
+        """The labels of the pod that it is, or of its pod template."""
+        return dict(self.get(f"{'spec.template.' * (self.kind != 'Pod')}metadata.labels", {}))
+
+    @cached_property
     def title(self) -> str:
         """The kind and key: ``Service shop/web``."""
         return f"{self.get('kind')} {'/'.join(filter(None, (self.namespace, self.name)))}"

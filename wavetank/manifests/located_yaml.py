@@ -83,6 +83,8 @@ class Defect(Enum):
     SYNTAX = auto()
     UNKNOWN_FIELD = auto()
     FEATURE_GATE = auto()
+    INCOMPLETE = auto()
+    CONFLICT = auto()  # with an object in another file
     OTHER = auto()
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from enum import Enum, auto
 from pathlib import Path
 from typing import Any
 
@@ -34,7 +35,7 @@ from wavetank.manifests.located_yaml import (
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, GatedCause
+from wavetank.model.api.causes import INVALID, REQUIRED, UNKNOWN, Cause, GatedCause
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.conversion import to_kept
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -95,6 +96,19 @@ _STORAGE_KINDS = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 """Kinds that the volume controllers act on if the cluster starts with either of the first two."""
 
 
+class Extent(Enum):
+    """How far manifests can be taken for all that there is.
+
+    - ``WHOLE``: the user gave one release, or a dump of a cluster.
+    - ``PARTIAL``: they are several releases, or were found in a repository.
+    - ``CHANGE``: they are compared with another version, which shares their surroundings.
+    """
+
+    WHOLE = auto()
+    PARTIAL = auto()
+    CHANGE = auto()
+
+
 @frozen
 class Manifests:
     """The result of reading manifests.
@@ -116,6 +130,8 @@ class Manifests:
     - ``unread``: the releases that were not rendered, and the invalid documents.
     - ``elsewhere``: by title, the objects of releases that are checked separately, but may run in
       the same cluster. Each is also listed in the namespace ``*``. "" stands for any object.
+    - ``unseen_pods``: the workloads among those, and the invalid ones, as they are written.
+    - ``extent``: whether anything else may be installed with them.
     """
 
     objects: tuple[KubeObject, ...]
@@ -133,6 +149,8 @@ class Manifests:
     problems: tuple[tuple[Resource, Problem], ...] = field(default=(), kw_only=True)
     unread: tuple[Unread, ...] = field(default=(), kw_only=True)
     elsewhere: dict[str, SourceLocation] = field(factory=dict, kw_only=True, repr=False)
+    unseen_pods: tuple[Document, ...] = field(default=(), kw_only=True, repr=False)
+    extent: Extent = field(default=Extent.WHOLE, kw_only=True)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
@@ -467,7 +485,8 @@ def _explained(cause: Cause, data: Any, struct: str | None) -> Cause:
 def _located_error(cause: Cause, item: Located, place: SourceLocation) -> BadInput:
     """Return a ``BadInput`` for a validation error, with the line of the offending field."""
     at = evolve(place, path=cause.field, line=item.line_of(cause.field))
-    defect = Defect.UNKNOWN_FIELD if cause.reason == UNKNOWN else Defect.OTHER
+    defects = {UNKNOWN: Defect.UNKNOWN_FIELD, REQUIRED: Defect.INCOMPLETE}
+    defect = defects.get(cause.reason, Defect.OTHER)
     return LocatedError(
         at, cause.message, Defect.FEATURE_GATE if isinstance(cause, GatedCause) else defect
     )
@@ -486,8 +505,10 @@ def _check_unique_name(
     meta = obj.metadata
     first = seen.setdefault((obj.kind, meta.namespace, meta.name), place)
     if meta.name and first is not place:
-        raise evolve(place, path="metadata.name").error(
+        raise LocatedError(
+            evolve(place, path="metadata.name"),
             f"duplicate {obj.kind} {meta.name!r}; first defined in {first.file}, document "
             f"{first.document}, line {first.line}; remove one of them, or compare two versions "
-            "with `wavetank check NEW --from OLD`"
+            "with `wavetank check NEW --from OLD`",
+            Defect.OTHER if first.file == place.file else Defect.CONFLICT,
         )

@@ -8,6 +8,7 @@ rendered, the release is known. Otherwise it is derived from the marks that the 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from wavetank.manifests.located_yaml import SourceLocation
@@ -58,11 +59,7 @@ class Releases:
             elif not release and labels.get("app.kubernetes.io/managed-by") == "Helm":
                 release = f"Helm release {labels[INSTANCE]}" if INSTANCE in labels else ""
             self._names.setdefault(name, release)
-        self._undeployed = {
-            name
-            for name, place, _, _ in members
-            if place.release.startswith(("chart ", "kustomization "))
-        }
+        self._places = {name: place for name, place, _, _ in members}
         self.count = len(set(self._names.values()) - {""})
 
     def of(self, obj: Any) -> str:
@@ -83,7 +80,31 @@ class Releases:
 
         Its cluster is then unknown, and so is the namespace for which ``default`` stands.
         """
-        return _name_of(obj) in self._undeployed
+        place = self.place_of(obj)
+        return place is not None and place.release.startswith(("chart ", "kustomization "))
+
+    def is_deployed(self, obj: Any) -> bool:
+        """Return whether Flux or Argo CD applies it as it was read."""
+        return self.of(obj).startswith(("Kustomization ", "HelmRelease ", "Application"))
+
+    def is_chart(self, obj: Any) -> bool:
+        """Return whether it is from a chart that is written for any cluster."""
+        return self.of(obj).startswith(("chart ", "Helm release "))
+
+    def is_floating(self, obj: Any) -> bool:
+        """Return whether it is in ``default``, for which whoever applies it may choose another."""
+        return _name_of(obj)[1].startswith("default/") and not self.is_deployed(obj)
+
+    def are_together(self, first: Any, second: Any) -> bool:
+        """Return whether the two belong to one release or, as plain files, to one directory."""
+        one, other = self.place_of(first), self.place_of(second)
+        if one is None or other is None or self.of(first) != self.of(second):
+            return False
+        return bool(self.of(first)) or Path(one.file).parent == Path(other.file).parent
+
+    def place_of(self, obj: Any) -> SourceLocation | None:
+        """Return where it is written, or None if the input lacks it."""
+        return self._places.get(_name_of(obj))
 
 
 @once

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum
 
 from attrs import evolve, field, frozen
@@ -68,6 +69,11 @@ class Unread:
         return evolve(found, title=document.title, namespace=document.namespace, is_invalid=True)
 
     @property
+    def identity(self) -> tuple[str, str]:
+        """What makes it one part of the input. Several files may define an object."""
+        return self.title, self.place.file * self.is_invalid
+
+    @property
     def noun(self) -> str:
         """What a summary counts it as."""
         nouns = ("file", "unused file", "path", "variable")
@@ -88,3 +94,8 @@ class Unread:
             return True
         own_kind, _, key = self.title.partition(" ")
         return kind in ("", own_kind) and name in ("", key.rpartition("/")[2])
+
+
+def distinct_unread(unread: Iterable[Unread]) -> tuple[Unread, ...]:
+    """Return each part once for each reason, however many environments contain it."""
+    return tuple({(e.identity, e.reason, e.obstacle): e for e in unread}.values())

@@ -36,10 +36,10 @@ def as_files(files):
     return {k: v if isinstance(v, str) else "---\n" + as_text(v) for k, v in files.items()}
 
 
-def verdicts(files):
+def verdicts(files, path="."):
     return [
         f"{each.weight.label} {each.type.id}"
-        for manifests in map(prepare, read(as_files(files)).environments)
+        for manifests in map(prepare, read(as_files(files), path).environments)
         for each in run_static_checks(manifests, build_kube_config(manifests)[0])
         if each.type.id != "drain-outage"
     ]
@@ -68,8 +68,8 @@ def test_setup_commands_are_understood(text, created):
     ],
 )
 def test_an_object_from_a_setup_step_is_not_missing(step, weight):
-    files = {"README.md": step, "web.yaml": [workload(reading("db-auth"))]}
-    assert verdicts(files) == [f"{weight} missing-dependency"]
+    files = {"k8s/README.md": step, "k8s/web.yaml": [workload(reading("db-auth"))]}
+    assert verdicts(files, "k8s") == [f"{weight} missing-dependency"]
 
 
 def test_vendored_libraries_are_left_out_and_counted():
@@ -97,15 +97,6 @@ def test_a_plugin_that_only_runs_kustomize_is_not_needed(kustomize, more, is_rea
     }
     found = read(BASE | files)
     assert (bool(replicas(found)), not unread(found)) == (is_read, is_read)
-
-
-@pytest.mark.parametrize(
-    ("chart", "stalls"), [("local-path-provisioner", False), ("longhorn", True)]
-)
-def test_an_unread_provisioner_decides_whether_volumes_attach(chart, stalls):
-    storage = custom("Application", f"source: {{repoURL: 'https://example.com', chart: {chart}}}")
-    found = verdicts({"a.yaml": storage, "b.yaml": [workload(pod=mounting()), claim()]})
-    assert found == ["warning rollout-blocked-by-volume"] * stalls
 
 
 def test_an_unread_limit_range_may_satisfy_a_quota():
@@ -198,7 +189,9 @@ def test_an_account_without_a_namespace_may_be_applied_to_that_of_its_binding():
 @pytest.mark.parametrize(("command", "weight"), [("worker", "note"), ("api", "warning")])
 def test_ports_copied_from_another_subcommand_prove_nothing(command, weight):
     own, other = (container(args=[e], ports=[{"containerPort": 90}]) for e in ("api", command))
-    found = verdicts({"a.yaml": [workload(own), workload(other, name="other"), service()]})
+    found = verdicts(
+        {"a.yaml": [workload(own), workload(other, name="other"), service()]}, "a.yaml"
+    )
     assert found == [f"{weight} service-target-port-missing"]
 
 
@@ -206,7 +199,9 @@ def test_bundles_at_the_top_are_alternatives_but_one_duplicate_is_a_mistake():
     small, large = ([workload(name=each, replicas=n) for each in "ab"] for n in (1, 2))
     found = read(as_files({"all.yaml": large, "quick.yaml": small}))
     assert len(replicas(found)) == 2 and not unread(found)
-    assert unread(read(as_files({"quick.yaml": small[:1]}))) == {"Deployment default/a": "invalid"}
+    assert unread(read(as_files({"quick.yaml": small[:1]}))) == {"Deployment default/a": "failed"}
+    given = read(as_files({"k8s/all.yaml": large, "k8s/quick.yaml": small[:1]}), "k8s")
+    assert unread(given) == {"Deployment default/a": "invalid"}
 
 
 @pytest.mark.parametrize("key", ["shard", "rack"])
@@ -217,6 +212,6 @@ def test_a_pod_may_label_itself_for_a_service(key):
 
 
 def test_a_service_may_select_a_workload_that_is_checked_separately():
-    extra = [workload(name="tool"), service("outside", type="NodePort")]
+    extra = [workload(name="outside"), service("outside", type="NodePort")]
     assert verdicts({"examples/a.yaml": extra}) == ["error service-selects-no-pods"]
     assert verdicts({"k8s/a.yaml": [workload()]}) == ["note service-selects-no-pods"]

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
 from wavetank.checks.locations import WORKLOAD_FIELDS, object_index
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
@@ -39,6 +40,7 @@ class Baseline:
 
     def __init__(self, base: CheckResult, new: Manifests, renamed: Mapping[str, str]) -> None:
         self._new, self._declared = new, declared_names(base.manifests)
+        self._old = base.manifests
         self._words, self._generated = dict(renamed), generated_secrets(base.manifests)
         for old, name in renamed.items():
             for pair in zip(*(e.partition(" ")[2].split("/") for e in (old, name)), strict=False):
@@ -71,6 +73,9 @@ class Baseline:
     def _earlier(self, identities: Iterable[Identity]) -> set[ManifestFinding]:
         return {old for each in identities for old in self._known.get(_stable(each), ())}
 
+    def _is_unchanged(self, old: ManifestFinding, new: ManifestFinding) -> bool:
+        return _blamed(old, self._old) == _blamed(new, self._new)
+
     def newly_affected(self, finding: ManifestFinding) -> list[str]:
         """Return the finding's objects for which the base has no such finding, or a milder one."""
 
@@ -80,7 +85,7 @@ class Baseline:
             return (
                 not is_worse
                 or (bool(old.missing) and old.missing not in self._supplied)
-                or (old.type.is_blocking and old.story[0] == finding.story[0])
+                or (old.type.is_blocking and self._is_unchanged(old, finding))
             )
 
         return [
@@ -101,7 +106,8 @@ class Baseline:
         if not names:  # a second fault can have the identity of the first
             earlier = self._earlier([finding.identity])
             is_more = 0 < len(earlier) < sum(e.identity == finding.identity for e in among)
-            return finding if is_more and all(e.story != finding.story for e in earlier) else None
+            is_old = any(self._is_unchanged(each, finding) for each in earlier)
+            return finding if is_more and not is_old else None
         if not finding.others or not finding.about:
             return finding
         story = [line for line in finding.story if not isinstance(line, SimilarObjects)]
@@ -117,6 +123,11 @@ class Baseline:
         ``changed``: the objects and unread releases that the change touches.
         """
         is_running = finding.about in self._declared
+        if Assumption.ATTACHED in finding.assumes and self._new.unread:
+            # That input may define the class of a new claim.
+            is_running &= self._declared.issuperset(finding.mentions)
+        if Assumption.LEASE_LOCK in finding.assumes and not is_running:
+            return finding
         if finding.is_a(VOLUME_BLOCKS_ROLLOUT) and not (is_running or self._new.of_kind("Node")):
             # The install works, and the cluster may have no second node for a later rollout.
             return evolve(finding, weight=Severity.WARNING)
@@ -186,6 +197,13 @@ def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool
 def _may_be_unread(title: str, base: CheckResult) -> bool:
     namespace = title.partition(" ")[2].rpartition("/")[0]
     return base.manifests.unread_source("", namespace) is not None
+
+
+def _blamed(finding: ManifestFinding, manifests: Manifests) -> object:
+    """Return the finding's evidence, with the value of the field that it points at."""
+    place = object_index(manifests).locate(finding)
+    value = place.tree.find(place.path)[0].plain() if place and place.tree else None
+    return finding.missing, finding.supplier, finding.blames, finding.reasons, value
 
 
 def _stable(identity: Iterable[str]) -> Identity:

@@ -14,6 +14,7 @@ from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.fault_injection import restrict_hunt, run_hunt
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.formats import finding_of_counterexample
+from wavetank.checks.grading import grade
 from wavetank.checks.neighbourhood import neighbourhoods_of, only
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rules import upgrades as types
@@ -30,6 +31,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import in_canonical_order
+from wavetank.manifests.read import Extent
 from wavetank.manifests.repository import Environment
 from wavetank.manifests.resource import Resource
 from wavetank.runs.run import Run
@@ -57,7 +59,7 @@ def judge_environment(
     tool: str,
 ) -> tuple[CheckResult, ChangeScope]:
     """Return the result with only the new findings. ``touched``: the changed unread input."""
-    old, new = versions
+    old, new = (evolve(each, extent=Extent.CHANGE) for each in versions)
     new = _with_unreadable(old, new) if pair.is_upgrade else new
     focus = _focus(pair, old, new)
     running, wanted = _with_owners(old, pair.old), _with_owners(new, pair.new)
@@ -90,7 +92,7 @@ def judge_environment(
     existing = []
     for each in head.causes:
         if (own := baseline.introduced(each, head.causes)) is None:
-            existing.append(each)
+            existing.append(grade(each, versions[1]))
         elif not (any(e.is_a(TIMEOUT) for e in found) and own.operation):  # the base may have it
             found.append(_graded(own, baseline, pair, new, changed))
     if pair.is_upgrade and not pair.is_routine:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from functools import cached_property
+from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.inventory.addresses import in_setting
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository import Environment, Release, Repository
 from wavetank.support.differences import differences
@@ -17,6 +19,12 @@ MIN_LIKENESS = 0.6
 
 _ROUTINE_FIELD = re.compile(r"\.image$|(helm\.sh/chart|kubernetes\.io/version)$|\.checksum[/-]")
 """The fields of a new version that no other release can depend on."""
+
+_INTERNAL = (
+    *("image", "resources", "strategy", "updateStrategy", "schedule", "lifecycle"),
+    *("livenessProbe", "readinessProbe", "startupProbe", "terminationGracePeriodSeconds"),
+)
+"""The fields that concern no other release, unless that sets a quota or limits."""
 
 _SETTING = re.compile(r"\.(value|(args|command)\[\d+])$")
 
@@ -89,6 +97,19 @@ class Pair:
             for path, a, b in edits
         )
 
+    @cached_property
+    def is_self_contained(self) -> bool:
+        """Whether it changes only settings of workloads that involve no other release."""
+        old, new = ({each.name for each in env.releases} for env in (self.old, self.new))
+        if self.added or self.removed or old != new:
+            return False
+        return self.is_routine or all(
+            self.after[name].kind in ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
+            and _interface(self.before[name].item.plain())
+            == _interface(self.after[name].item.plain())
+            for name in self.changed
+        )
+
     def replaced_by(self, name: str, value: str) -> list[str]:
         """Return the old values of the object's fields that change to this value."""
         if name not in self.before or name not in self.after or not self.is_upgrade:
@@ -113,6 +134,27 @@ class Pair:
                 del come[new]
                 found[old] = new
         return found
+
+
+def _interface(value: Any) -> Any:
+    """Return a workload without its internal fields, and the variables that hold no address."""
+    if isinstance(value, list):
+        return list(map(_interface, value))
+    if not isinstance(value, dict):
+        return value
+    kept = {
+        k: v if k == "labels" else _interface(v) for k, v in value.items() if k not in _INTERNAL
+    }
+    if isinstance(variables := kept.get("env") or [], list):
+        kept["env"] = list(filter(_may_refer, variables))
+    return kept
+
+
+def _may_refer(variable: Any) -> bool:
+    if not isinstance(variable, dict) or "value" not in variable:
+        return True
+    name, value = str(variable.get("name")), str(variable["value"])
+    return "PORT" in name.upper() or "$" in value or any(in_setting(name, {name: value}))
 
 
 def _words(document: Document) -> set[str]:

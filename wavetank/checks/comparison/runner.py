@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from attrs import evolve, fields, frozen
@@ -25,7 +25,7 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.runner import CheckOptions, CheckResult
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
 from wavetank.support.deadlines import time_limit
 
 
@@ -40,7 +40,8 @@ def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str)
     if reading.passed:
         why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
         return options.empty_result(why)
-    versions.new.require_manifests(options.paths)
+    if not versions.old.environments:
+        versions.new.require_manifests(options.paths)
     comparison = _Comparison(versions, revision, options, renderer, tool)
     checked = comparison.run()
     lacks = any(each.missing and each.weight is not Severity.NOTE for each in checked.causes)
@@ -148,10 +149,7 @@ def _objects_of(pair: Pair) -> ChangeScope:
 
 
 def _merged(base: str, scopes: Sequence[ChangeScope]) -> ChangeScope:
-    def distinct(unread: Iterable[Unread]) -> tuple[Unread, ...]:
-        return tuple({(each.title, each.reason): each for each in unread}.values())
-
     names = [each.name for each in fields(ChangeScope) if each.name != "base"]
     parts = {name: tuple(e for scope in scopes for e in getattr(scope, name)) for name in names}
-    parts |= {name: distinct(parts[name]) for name in ("unread", "excluded", "untouched")}
+    parts |= {name: distinct_unread(parts[name]) for name in ("unread", "excluded", "untouched")}
     return ChangeScope(base, **parts)

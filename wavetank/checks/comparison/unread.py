@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Sequence
 
 from attrs import evolve
@@ -47,12 +48,17 @@ def judge_touched(unread: Unread, before: Sequence[Unread], pair: Pair) -> Unrea
 
 
 def removed_unread(pair: Pair, new: Repository) -> Iterator[Unread]:
-    """Yield the removed releases whose objects, which others may still need, were never seen."""
+    """Yield the removed releases whose objects were never seen, if others may still need them."""
     names, digests = {each.name for each in pair.new.releases}, {e.digest for e in new.unread}
     broken = {each.name for each in pair.new.releases if each.unread and not each.documents}
+    users = [e for e in pair.after.values() if ".source.toolkit." not in e.kind]
     for release in (each for each in pair.old.releases if each.tool and each.name not in names):
         if release.owner and release.owner.place.release in broken:
             continue  # what deploys it is reported as unread
+        words = set(re.split(r"[ /]", release.name)[-1].split("-"))
+        spaces = {each.namespace for each in release.unread}
+        if not any(e.namespace in spaces or words & {*re.split(r"\W", e.text)} for e in users):
+            continue  # it goes with its namespace, and with all that names it
         for each in release.unread if pair.is_upgrade and names else ():
             if (
                 each.obstacle in (Obstacle.UNAVAILABLE, Obstacle.EXCLUDED)

@@ -26,6 +26,7 @@ from wavetank.manifests.unread import Obstacle, Unread
 
 _DEPLOYS = re.compile(rb"toolkit\.fluxcd\.io/v|kind\W+Application")
 _CHART_SOURCE = re.compile(rb"(?s)\bsource:(.*?)\b(?:helm|destination):")
+_LIMITS = re.compile(rb"kind\W+(ResourceQuota|LimitRange)")
 _RANDOM = re.compile(rb"\{\{[^}]*\b(rand[A-Z]|gen[A-Z]|uuidv4|now\b|htpasswd|bcrypt)")
 
 
@@ -48,6 +49,7 @@ class _LazyRenderer(Renderer):
         super().__init__(options, on_progress)
         self.is_wanted: Callable[[str], bool] = lambda key: False
         self.seen, self.random, self.again = set[str](), set[str](), set[str]()
+        self.limiting, self._limits = set[str](), cache(_LIMITS.search)
         self._deploys, self._digest = cache(_may_deploy_local_files), cache(digest_of)
 
     def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
@@ -56,6 +58,8 @@ class _LazyRenderer(Renderer):
                 *command, "".join(self._digest(*each) for each in sorted(files.items()))
             )
             self.seen.add(key)
+            if any(map(self._limits, files.values())):
+                self.limiting.add(key)
             if not self.is_wanted(key):
                 raise NotRendered("it is unchanged", key, Obstacle.EXCLUDED)
             if any(name.endswith(".tgz") or _RANDOM.search(e) for name, e in files.items()):
@@ -83,7 +87,16 @@ class Versions:
         renderer.is_wanted = lambda key: key not in self._deferred
         self._pair(self._read(self._tree) if self._replaced else self.old)
         is_deleting = any(each.removed for each in self.pairs)
-        involved = [e for pair in self.pairs if not pair.is_routine for e in (pair.old, pair.new)]
+        is_limited = bool(renderer.limiting & self._deferred)
+        involved = [
+            each
+            for pair in self.pairs
+            if not pair.is_routine
+            if is_limited
+            or not pair.is_self_contained
+            or any(e.kind in ("Node", "ResourceQuota") for e in pair.after.values())
+            for each in (pair.old, pair.new)
+        ]
         self.render((*involved, *self.new.environments) if is_deleting else involved)
 
     def is_deferred(self, unread: Unread) -> bool:

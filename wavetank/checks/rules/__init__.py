@@ -33,7 +33,8 @@ For example::
 
 ``about`` and ``field_path`` give the finding its file and line, and ``about`` and ``subject`` its
 identity. See ``Severity`` for the choice of a severity. The first line of the story should stand
-alone, because a report may print no other.
+alone, because a report may print no other. State what the input does not show in ``missing`` and
+``assumes``, and leave the consequences to ``checks/grading.py``.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from attrs import evolve
+
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -16,7 +19,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.attachments import needs_attachment
+from wavetank.inventory.attachments import is_storage_known, needs_attachment
 from wavetank.inventory.nodes import named_hosts
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
@@ -26,6 +29,8 @@ from wavetank.inventory.workloads import (
     workloads_of,
 )
 from wavetank.manifests import Manifests
+from wavetank.manifests.read import Extent
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.claims import class_name
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
@@ -76,6 +81,9 @@ def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                 NO_VOLUME,
                 (f"{kind_and_key_of(claim)}: {why}; pods that use it do not start",),
                 ADD_CLASS_OR_VOLUME,
+                assumes=Assumption.NO_PROVISIONER.unless(
+                    claim.spec.rest.get("volumeName") or manifests.of_kind("Node")
+                ),
                 about=kind_and_key_of(claim),
                 missing=_absent_volume(manifests, claim),
                 experiment=Experiment(
@@ -151,8 +159,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         claims = [
             each
             for each in single_node_claims(manifests, workload)
-            if "ReadWriteOncePod" in each.spec.rest["accessModes"]
-            or needs_attachment(manifests, each)
+            if _is_exclusive(each) or needs_attachment(manifests, each)
         ]
         if workload.kind != "Deployment" or not claims or not workload.replicas:
             continue
@@ -160,8 +167,12 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         is_pinned = spec.node_name or len(named_hosts(node_terms_of(spec) or ())) == 1
         if is_pinned or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
             continue  # its pods share a node
+        assumes = Assumption.ATTACHED.unless(
+            releases_of(manifests).is_chart(workload.template_of)  # some of its users' classes do
+            or any(_is_exclusive(each) or is_storage_known(manifests, each) for each in claims)
+        )
         if workload.replicas > 1:
-            yield _report_shared_claim(workload, claims)
+            yield evolve(_report_shared_claim(workload, claims), assumes=assumes)
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
@@ -179,6 +190,8 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                 ),
                 "use strategy Recreate and accept a short outage, or use a ReadWriteMany volume",
                 Severity.WRONG if _must_move(manifests, workload, claims) else Severity.WARNING,
+                assumes=assumes,
+                mentions=tuple(map(kind_and_key_of, claims)),
                 about=kind_and_key_of(workload.template_of),
                 experiment=_second_pod_experiment(
                     workload, claims, rollout_action(workload.template_of)
@@ -186,15 +199,19 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
+def _is_exclusive(claim: PersistentVolumeClaim) -> bool:
+    return "ReadWriteOncePod" in claim.spec.rest["accessModes"]
+
+
 def _must_move(
     manifests: Manifests, workload: Workload, claims: Sequence[PersistentVolumeClaim]
 ) -> bool:
     """Return whether a volume has to be detached for a new pod, which is usually on another node.
 
-    That is unknown for a volume that is created manually, and if unread input may set the default
+    That is unknown for a volume that is created manually, and if other input may set the default
     class.
     """
-    if any("ReadWriteOncePod" in claim.spec.rest["accessModes"] for claim in claims):
+    if any(map(_is_exclusive, claims)):
         return True
     selector, affinity = workload.spec.node_selector.items(), workload.spec.affinity
     nodes = manifests.of_kind("Node")
@@ -207,7 +224,7 @@ def _must_move(
         name = class_name(claim)
         if name == "" or name in manual or claim.spec.rest.get("volumeName"):
             return False
-        return name is not None or not manifests.unread
+        return name is not None or not (manifests.unread or manifests.extent is Extent.PARTIAL)
 
     return any(map(is_attached, claims))
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, fair_rounds, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
@@ -28,6 +29,8 @@ from wavetank.inventory.workloads import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
+from wavetank.manifests.releases import releases_of
+from wavetank.manifests.repository.contents import PLACEHOLDER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.kubelet.refusals import (
@@ -191,10 +194,13 @@ def check_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
                 fix = "set runAsNonRoot: false on this container, or use another user"
             else:
                 continue
+            is_deployed = releases_of(manifests).is_deployed(workload.template_of)
+            is_final = is_deployed and not PLACEHOLDER.search(container.image)
             yield ManifestFinding(
                 REFUSED,
                 (f"container {container.name} of {workload.title} never starts ({reason}): {why}",),
                 fix,
+                assumes=Assumption.FINAL.unless(field != "image" or is_final),
                 about=workload.kind_and_key,
                 subject=f"container {container.name} {field}",
                 field_path=f"{path}.{field}",

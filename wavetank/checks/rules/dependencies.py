@@ -13,6 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import merge_alike
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
@@ -123,6 +124,9 @@ def workloads_without_claims(manifests: Manifests) -> set[str]:
 def _referenced(manifests: Manifests) -> set[str]:
     pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
     optional = {each.name for pod in pods for each in config_references(pod)}
+    for each in manifests.of_kind("Ingress"):
+        names = (tls.get("secretName") for tls in each.spec.rest.get("tls") or ())
+        optional.update(f"Secret {each.metadata.namespace}/{name}" for name in names)
     return optional | {each.name for w in all_pod_sources(manifests) for each in dependencies_of(w)}
 
 
@@ -278,6 +282,7 @@ def _check_keys(
                 ),
                 "add the key, or refer to an existing key",
                 Severity.WRONG if keys else Severity.WARNING,
+                assumes=Assumption.FINAL.unless(keys),
                 about=kind_and_key_of(workload.template_of),
                 subject=f"{needed.name}[{key}]",
                 experiment=Experiment(

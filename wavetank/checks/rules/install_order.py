@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import called_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -122,6 +123,7 @@ def _report(
         about=about,
         field_path=path,
         subject=need.name,
+        assumes=Assumption.CALLS.unless(need.is_certain),
         missing=need.name if kind is MISSING else "",
     )
 

@@ -12,6 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, ExperimentStep, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -187,6 +188,7 @@ def _suspect_sidecars(
         ),
         "make it a native sidecar: move it to initContainers and set restartPolicy: Always",
         Severity.WRONG if is_certain else Severity.WARNING,
+        assumes=Assumption.BEHAVIOUR.unless(is_certain),
         about=kind_and_key_of(workload.template_of),
         field_path=endless[0][0],
         experiment=Experiment(job_eventually_completes, (job,), (), Reason.STILL_RUNNING, settings),

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import (
     Experiment,
     fair_rounds,
@@ -119,6 +120,7 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "because the operator's pods are deleted first",
                 ),
                 "run the operator in another namespace, or delete its resources first",
+                assumes=(Assumption.CONTROLLER,),
                 about=kind_and_key_of(obj),
                 experiment=Experiment(
                     deletion_is_not_stuck_on_finalizer,
@@ -132,6 +134,7 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
                 (f"{stays}, and no simulated controller removes it",),
                 "keep its controller running during deletion, or remove the finalizer",
                 Severity.WARNING,
+                assumes=(Assumption.CONTROLLER,),
                 about=kind_and_key_of(obj),
                 experiment=Experiment(
                     deletion_is_not_stuck_on_finalizer,
@@ -229,6 +232,7 @@ def _suspect_autoscaler_surge(
         ),
         "set behavior.scaleUp.stabilizationWindowSeconds longer than a rollout, or lower maxSurge",
         Severity.WARNING,
+        assumes=(Assumption.BEHAVIOUR,),
         about=kind_and_key_of(scaler),
         experiment=Experiment(
             hpa_does_not_scale_up_at_low_load,

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -104,6 +105,7 @@ def _suspect_no_eligible_node(
         (f"no node is eligible for the pods of {workload.title}, so it never runs",),
         "check its nodeSelector, affinity, tolerations and requests, or add a matching node",
         Severity.WARNING if is_daemon else Severity.WRONG,
+        assumes=Assumption.NODES.unless(all(e.status.allocatable for e in nodes.values())),
         about=kind_and_key_of(owner),
         experiment=Experiment(daemonset_has_eligible_node, (owner,))
         if is_daemon
@@ -142,6 +144,7 @@ def _suspect_unserved_service(
             ),
             "set internalTrafficPolicy: Cluster, or use a DaemonSet",
             Severity.WARNING,
+            assumes=(Assumption.CLIENTS,),
             about=kind_and_key_of(service),
             experiment=evolve(
                 service_request_experiment(service, port, *serving),

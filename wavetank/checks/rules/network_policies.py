@@ -11,6 +11,7 @@ from difflib import get_close_matches
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import (
     called_port,
     called_service,
@@ -131,7 +132,9 @@ def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]
             finding = report_call(manifests, call, BLOCKS_DNS, why, fix, is_certain, says)
         elif has_rules:
             story = (f"{workload.title} cannot resolve any name: {why}",)
-            finding = ManifestFinding(BLOCKS_DNS, story, fix, Severity.WARNING)
+            finding = ManifestFinding(
+                BLOCKS_DNS, story, fix, Severity.WARNING, assumes=(Assumption.CLIENTS,)
+            )
         else:
             continue
         yield blamed.policies, _blame(evolve(finding, subject=""), blamed)
@@ -250,7 +253,7 @@ def _check_calls_to_unseen_pods(manifests: Manifests) -> Iterator[tuple[object, 
             fix = f"add an ingress rule that allows port {denial.port} from {call.caller.title}"
             finding = report_call(manifests, call, BLOCKS_CALL, why, fix, False, None)
             subject = f"{call.caller.kind_and_key} to Service {key_of(service)}"
-            yield subject, _blame(evolve(finding, subject=subject), denial)
+            yield subject, _blame(evolve(finding, subject=subject, assumes=()), denial)
 
 
 def _deny_unseen(
@@ -337,7 +340,12 @@ def _with_caller(
             says = Reason.DENIED
             failed = report_call(manifests, call, UNREACHABLE, "gets no answer", "", True, says)
             story = (*finding.story, *failed.story)
-            return evolve(finding, story=story, experiment=failed.experiment)
+            return evolve(
+                finding,
+                story=story,
+                experiment=failed.experiment,
+                assumes=finding.assumes and failed.assumes,
+            )
     return finding
 
 
@@ -426,7 +434,15 @@ def _report(
         Reason.DENIED,
     )
     subject = f"Service {key_of(service)} port {port.port}"
-    finding = ManifestFinding(UNREACHABLE, (story,), fix, weight, subject=subject)
+    finding = ManifestFinding(
+        UNREACHABLE,
+        (story,),
+        fix,
+        weight,
+        subject=subject,
+        assumes=Assumption.CLIENTS.unless(remark),
+        mentions=(target.kind_and_key,),
+    )
     is_shown = weight is Severity.WRONG
     return _blame(evolve(finding, experiment=experiment) if is_shown else finding, denial)
 

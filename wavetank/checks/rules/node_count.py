@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.inventory.nodes import why_one_per_node
@@ -37,6 +38,7 @@ def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 ),
                 "add your nodes to the input" + ", or set maxUnavailable: 1" * (replicas > 1),
                 Severity.WARNING if replicas > 1 else Severity.NOTE,
+                assumes=(Assumption.NODES,),
                 about=kind_and_key_of(workload.template_of),
                 field_path="spec.strategy",
             )

@@ -8,6 +8,7 @@ from itertools import combinations
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import is_monitoring
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
@@ -155,6 +156,7 @@ def _report(
         f"move container {second.name} to another port"
         + ("" if is_certain else ", or declare the port only where it is served"),
         Severity.WRONG if is_certain else Severity.NOTE if is_templated else Severity.WARNING,
+        assumes=Assumption.PORTS.unless(is_certain),
         about=kind_and_key_of(workload.template_of),
         subject=f"port {port}",
         field_path=f"{path}.ports",
@@ -212,6 +214,7 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
             Severity.WRONG if is_certain else Severity.WARNING,
             subject=f"port {shared[0]}",
             mentions=(daemon.kind_and_key,),
+            assumes=Assumption.NODES.unless(is_certain),
             about=kind_and_key_of(other.template_of),
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled, (daemon.template_of, other.template_of)

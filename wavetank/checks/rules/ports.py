@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from difflib import get_close_matches
 from typing import Any
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, request_service, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -219,6 +220,7 @@ def _report_probe(
         ),
         "declare the port if the container listens on it, or probe a declared port",
         Severity.WRONG if is_name else Severity.WARNING,
+        assumes=Assumption.PORTS.unless(is_name),
         about=kind_and_key_of(workload.template_of),
         subject=f"container {container.name} port {port}",
         blames=tuple(f"{each}Probe" for each in names),
@@ -252,6 +254,19 @@ def _is_served_otherwise(
 def _reaches_all(manifests: Manifests, workload: Workload, ports: Sequence[ContainerPort]) -> bool:
     exposed = [port for each in services_of(manifests, workload) for port in each.spec.ports]
     return all(any(_reaches(each, (port,)) for each in exposed) for port in ports)
+
+
+def _misses_probed_port(manifests: Manifests, workload: Workload) -> bool:
+    """Return whether a probe shows that the pods listen on a port which no Service reaches."""
+    return any(
+        _probe_and_port(container, name)[1] in (port.container_port, port.name)
+        and not re.search("probe|health|admin|manage", port.name)
+        and not _AUXILIARY_PORT.search(port.name)
+        and not _reaches_all(manifests, workload, (port,))
+        for container in workload.spec.containers
+        for port in container.ports
+        for name in PROBES
+    )
 
 
 def _has_copied_ports(manifests: Manifests, workload: Workload) -> bool:
@@ -316,6 +331,9 @@ def _check_target_port(
         if is_note
         else "set targetPort to the name or number of a container port with the same protocol",
         weight,
+        assumes=Assumption.PORTS.unless(
+            isinstance(target, str) or _misses_probed_port(manifests, serving[0])
+        ),
         about=kind_and_key_of(service),
         subject=f"port {port.port}/{port.protocol}",
         field_path=f"spec.ports[{service.spec.ports.index(port)}].targetPort",

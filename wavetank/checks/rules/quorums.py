@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -144,6 +145,7 @@ def _suspect(
             (f"{needs} OrderedReady starts no second pod until the first is ready",),
             "set podManagementPolicy: Parallel" + (publish and f", and {publish}"),
             Severity.WRONG if is_declared else Severity.WARNING,
+            assumes=Assumption.BEHAVIOUR.unless(is_declared),
             about=kind_and_key_of(owner),
             field_path="spec.podManagementPolicy",
             experiment=Experiment(
@@ -160,6 +162,7 @@ def _suspect(
             publish,
             Severity.WRONG if is_declared else Severity.WARNING,
             mentions=(workload.kind_and_key,),
+            assumes=Assumption.BEHAVIOUR.unless(is_declared),
             about=kind_and_key_of(headless[0]),
             field_path="spec.publishNotReadyAddresses",
             experiment=Experiment(

@@ -126,9 +126,7 @@ def _check_pods(
     """Report workloads that omit a resource which the quota limits, or together exceed it."""
     ledger = QuotaLedger(admission, (quota,))
     title = format_object_name(quota.kind, quota.metadata.namespace, quota.metadata.name)
-    valid, manifests = [], admission.manifests
-    unseen = (*manifests.elsewhere, *(each.title for each in manifests.unread))
-    defaults = [e for e in unseen if e.startswith(f"LimitRange {quota.metadata.namespace}/")]
+    valid = []
     for workload, pod in demand:
         missing = [name for each in ledger.find_rejections([pod]) for name in each.unspecified]
         if not missing or (workload.kind == Pod.kind and not is_unapplied(workload.template_of)):
@@ -142,7 +140,6 @@ def _check_pods(
             ),
             "set it on every container, or add a LimitRange with defaults",
             about=kind_and_key_of(workload.template_of),
-            missing=min(defaults, default=""),
             blames=tuple(name if "." in name else f"requests.{name}" for name in missing),
             experiment=_apply_under_quota(quota, workload),
         )

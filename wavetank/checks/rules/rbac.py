@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from difflib import get_close_matches
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
@@ -17,6 +18,7 @@ from wavetank.checks.rules.near_grants import find_near_grant
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.inventory.calls import pod_spec_path
 from wavetank.inventory.permissions import (
+    ANY_NAME,
     LEASES,
     Need,
     account_name_of,
@@ -207,11 +209,13 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
             "ServiceAccount", workload.namespace, account_name_of(workload)
         )
         problems, severity = {}, Severity.WARNING
+        assumed: list[tuple[Assumption, ...]] = []
         for need in needs:
             start = f"{workload.title} {need.purpose} ({need.evidence}), but"
             if not _has_token(manifests, workload):
                 line = f"{start} its pods have no token for the API server"
                 problems[line] = "set automountServiceAccountToken: true"
+                assumed.append((Assumption.BEHAVIOUR,))
             elif missing := _missing_accesses(manifests, workload, need):
                 first, verbs = missing[0], ", ".join(each.verb for each in missing)
                 what = f"{verbs} {first.resource}" + (f".{first.group}" if first.group else "")
@@ -225,15 +229,29 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
                     if near.is_certain and is_running and (first.group, first.resource) == LEASES:
                         line, severity = f"{line}, so no pod ever leads", Severity.WRONG
                 problems[line] = fix
+                if not near and _has_older_lock(manifests, workload, first):
+                    assumed.append((Assumption.LEASE_LOCK,))
+                else:
+                    assumed.append(Assumption.NO_GRANTS.unless(near and near.is_certain))
         if problems:
             yield ManifestFinding(
                 MISSING_PERMISSION,
                 tuple(problems),
                 "; ".join(dict.fromkeys(problems.values())),
                 severity,
+                assumes=min(assumed, key=lambda each: (len(each), Assumption.LEASE_LOCK in each)),
                 about=kind_and_key_of(workload.template_of),
                 field_path=f"{pod_spec_path(workload)}.serviceAccountName",
             )
+
+
+def _has_older_lock(manifests: Manifests, workload: Workload, denied: Access) -> bool:
+    """Return whether a workload without a Lease may write the locks that preceded Leases."""
+    return (denied.group, denied.resource) == LEASES and any(
+        is_allowed(policy_of(manifests), user_of(workload), access)
+        for resource in ("configmaps", "endpoints")
+        for access in (Access("update", "", resource, denied.namespace, ANY_NAME),)
+    )
 
 
 def _missing_accesses(manifests: Manifests, workload: Workload, need: Need) -> list[Access]:
@@ -262,8 +280,6 @@ def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
     if workload.template_of.metadata.uid and not all(
         map(manifests.of_kind, ("RoleBinding", "ClusterRoleBinding"))
     ):
-        return False
-    if any(e.title.startswith(("RoleBinding ", "ClusterRoleBinding ")) for e in manifests.unread):
         return False
     spaces = {each.metadata.namespace for each in _bindings(manifests)}
     if any(policy.role_of(b) is None for s in spaces for b, _ in policy.bindings_of(user, s)):

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import Any
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import called_service
 from wavetank.checks.experiment import Experiment, request_ingress, request_service
 from wavetank.checks.finding_types import FindingType
@@ -24,6 +25,7 @@ from wavetank.invariants.operations.object_intent import (
 )
 from wavetank.inventory.calls import all_calls
 from wavetank.inventory.runtime_objects import grants, has_operator, sets_labels
+from wavetank.inventory.similar_names import is_typo
 from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -114,6 +116,14 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
         weight, unless = _judge_empty_service(manifests, service, near)
         if weight is None:
             continue
+        meant = find_meant_workload(manifests, service, service.spec.selector)
+        may_be_labelled = (unless and not meant) or any(
+            all(
+                each.labels.get(key, value) == value for key, value in service.spec.selector.items()
+            )
+            and (unless or grants(manifests, ("patch", "update"), ("pods",)))
+            for each in near
+        )
         requests = tuple(request_service(service, port) for port in service.spec.ports)
         yield ManifestFinding(
             SELECTS_NO_PODS,
@@ -125,10 +135,12 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
             ),
             "make its selector match the labels of a pod template",
             weight,
+            assumes=Assumption.COMPLETE.unless(near or meant)
+            + Assumption.NO_LABELS.unless(not may_be_labelled),
             about=kind_and_key_of(service),
             field_path="spec.selector",
             missing=f"Pod {meta.namespace}/",
-            meant=find_meant_workload(manifests, service, service.spec.selector),
+            meant=meant,
             experiment=Experiment(
                 service_request_reaches_listening_pod,
                 (service, *(each.template_of for each in near)),
@@ -215,7 +227,11 @@ def find_closest_workload(
 def find_meant_workload(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> str:
     """Return a workload of the object's release with its name or nearly these labels, or ""."""
     for each in all_pod_sources(manifests):
-        is_alike = each.name == obj.metadata.name or is_near(labels, each.labels)
+        is_served = obj.kind == "Service" and services_of(manifests, each)
+        is_misspelt = any(is_typo(value, each.labels.get(key, "")) for key, value in labels.items())
+        is_alike = each.name == obj.metadata.name or (
+            is_near(labels, each.labels) and (is_misspelt or not is_served)
+        )
         if (
             is_alike
             and "Job" not in each.kind
@@ -262,6 +278,9 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 weight,
                 subject=f"Service {space}/{name}",
                 missing="" if service else f"Service {space}/{name}",
+                assumes=Assumption.STRICT_INGRESS.unless(
+                    service is None or all(e.target_port != port for e in service.spec.ports)
+                ),
                 about=kind_and_key_of(ingress),
                 experiment=Experiment(
                     service_request_reaches_listening_pod,

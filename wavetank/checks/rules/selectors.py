@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.ports import lists_port, service_request_experiment
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import workload_selector_matches_no_extra_pods
+from wavetank.inventory.container_settings import image_name_of
 from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads, workloads_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
@@ -69,6 +71,11 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
+def _is_other_program(server: Workload, other: Workload) -> bool:
+    images = set(map(image_name_of, server.spec.containers))
+    return "Job" in other.kind or images.isdisjoint(map(image_name_of, other.spec.containers))
+
+
 def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report Services that select both pods with the target port and pods without it.
 
@@ -93,6 +100,9 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                     "add a label to the selector that only the pods with the port have",
                     Severity.WARNING,
                     subject=without_port[0].kind_and_key,
+                    assumes=Assumption.PORTS.unless(
+                        _is_other_program(with_port[0], without_port[0])
+                    ),
                     about=kind_and_key_of(service),
                     experiment=service_request_experiment(
                         service, port, with_port[0], without_port[0]

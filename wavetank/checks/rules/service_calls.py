@@ -12,6 +12,7 @@ from difflib import SequenceMatcher
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import (
     called_port,
     called_service,
@@ -29,8 +30,8 @@ from wavetank.invariants.statements import (
     Reason,
 )
 from wavetank.inventory.calls import Call, all_calls, pod_spec_path, template_pod
-from wavetank.inventory.container_settings import image_name_of, is_database
-from wavetank.inventory.similar_names import is_typo
+from wavetank.inventory.container_settings import environment_of, image_name_of, is_database
+from wavetank.inventory.similar_names import has_inner_words, is_typo, stem_of
 from wavetank.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
@@ -146,7 +147,15 @@ def _check_port(manifests: Manifests, call: Call, service: Service) -> Iterator[
         why += f"; {number} is its targetPort" * bool(meant)
         why += f"; {number} is the default of the URL or client" * call.address.is_implied
         fix = f"call port {(meant or [ports[0].port])[0]}, or add port {number} to the Service"
-        yield report_call(manifests, call, WRONG_PORT, why, fix, is_certain, Reason.NO_PORT)
+        found = report_call(manifests, call, WRONG_PORT, why, fix, is_certain, Reason.NO_PORT)
+        if call.address.is_implied and not call.blocks:  # the program may append a port
+            variables = environment_of(manifests, call.caller.namespace, call.container)
+            given = {value for name, value in variables.items() if "_PORT" in name.upper()}
+            given -= {str(each.container_port) for each in call.container.ports}
+            if any(str(each.port) in given for each in ports):
+                return
+            found = evolve(found, assumes=(Assumption.CALLS,))
+        yield found
 
 
 def _check_pod_name(
@@ -210,7 +219,7 @@ def _explain_missing(
     same_name = [
         each
         for each in workloads
-        if _stem(each.name) == _stem(name)
+        if stem_of(each.name) == stem_of(name)
         and each.title != call.caller.title
         and each.kind not in ("Job", "CronJob")
     ]
@@ -273,7 +282,7 @@ def _find_meant(
                 found.append((service, False))
         elif meta.namespace != space:
             continue
-        elif is_typo(name, meta.name) or _stem(name) == _stem(meta.name):
+        elif is_typo(name, meta.name) or stem_of(name) == stem_of(meta.name):
             found.append((service, True))
         elif manifests.may_make_more_pods or (
             not call.blocks
@@ -301,7 +310,7 @@ def _is_misnamed(
     bundled database that nothing else calls. Another prefix or suffix may name a separate install.
     """
     address, other = call.address, service.metadata.name
-    is_inner = _has_inner_words(name, other)
+    is_inner = has_inner_words(name, other)
     if not (is_inner or _is_part(name, other)):
         return None
     is_component = name.startswith(f"{other}-") or is_monitoring(other)
@@ -359,22 +368,10 @@ def _namespaces(manifests: Manifests) -> frozenset[str]:
     return frozenset(each.namespace for each in all_pod_sources(manifests))
 
 
-def _stem(name: str) -> str:
-    return re.sub(r"-?(svc|service)$|^svc-|-", "", name)
-
-
 def _is_part(one: str, other: str) -> bool:
     """Return whether one name is the other with a prefix or a suffix."""
     short, long = sorted((one, other), key=len)
     return long.startswith(f"{short}-") or long.endswith(f"-{short}")
-
-
-def _has_inner_words(one: str, other: str) -> bool:
-    """Return whether one name is the other with words inserted: ``a-b-db`` and ``a-db``."""
-    short, long = sorted((one.split("-"), other.split("-")), key=len)
-    return len(short) < len(long) and any(
-        short == long[:at] + long[at - len(short) :] for at in range(1, len(short))
-    )
 
 
 FINDING_TYPES = (MISSING, EXTERNAL, WRONG_PORT, NO_PODS, NO_DNS)

@@ -8,10 +8,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 
 REJECTED = FindingType("upgrade-rejected", "Upgrade is rejected", is_blocking=True)
 HOOK_STUCK = FindingType("upgrade-hook-stuck", "Pre-upgrade hook never completes", is_blocking=True)
@@ -59,6 +61,7 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
     for kind in ("Deployment", "StatefulSet", "DaemonSet", "Service"):
         for obj in manifests.of_kind(kind):
             title, selector = kind_and_key_of(obj), obj.spec.selector
+            place = releases_of(manifests).place_of(obj)
             if kind == "Service":
                 fields = {"spec.selector": selector}
                 effect = "the next version has no endpoints until a new pod is ready"
@@ -76,6 +79,7 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
                         "use only labels that are the same in every version there",
                         Severity.WARNING,
                         subject=path,
+                        assumes=Assumption.EDITED_IN_PLACE.unless(place and place.template),
                         about=title,
                         field_path=f"{path}.{keys[0]}",
                     )

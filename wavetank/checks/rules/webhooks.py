@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
@@ -309,6 +310,7 @@ def _report_deadlock(
             *remarks,
         ),
         fix,
+        assumes=Assumption.NO_LABELS.unless(not members[0].fields.get("namespaceSelector")),
         about=kind_and_key_of(members[0].configuration),
         experiment=_experiment(members, loses_pods=True),
         field_path=f"webhooks[{members[0].position}].namespaceSelector",

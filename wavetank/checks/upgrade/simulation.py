@@ -65,9 +65,9 @@ def check_upgrade(
             return Trial(Effect.UNKNOWN)
         return _try_fix(small, finding, fix)
 
-    distinct = {(each.identity, each.story): each for each in found}
+    distinct = {(each.evidence, each.weight): each for each in found}
     for each in reported:  # by the upgrade of another release
-        distinct.pop((each.identity, each.story), None)
+        distinct.pop((each.evidence, each.weight), None)
     for each in distinct.values():
         yield evolve(with_best_fix(each, each.fixes, partial(attempt, each)), fixes=())
 

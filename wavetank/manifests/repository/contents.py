@@ -15,6 +15,8 @@ from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.located_yaml import Defect, ReaderWarning, SourceLocation
 from wavetank.manifests.read import Manifests, read_documents
 from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.model.api.causes import nearest
+from wavetank.model.api.rows import KINDS
 from wavetank.support.errors import BadInput
 from wavetank.support.namespaces import current_namespace
 
@@ -30,6 +32,7 @@ WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob", "Rollout.
 VALUES_FIX = "if the chart needs values, pass --values CHART=FILE"
 RENDER_FIX = "render it into a file, and --exclude its source"
 
+_MERGED = re.compile(r'(?i)fluxcd\.io/ssa": "merge|ServerSideApply=true')
 _LACKS_A_PART = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
 
 
@@ -88,9 +91,6 @@ class Release:
         if self.may_be_partial:
             fix = "correct it, or --exclude it if it is a patch or an example"
             return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
-        if self.tool and invalid.defect is Defect.FEATURE_GATE:
-            fix = "if your cluster has the gate on, pass --feature-gates NAME=true"
-            return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
         return invalid
 
 
@@ -100,12 +100,14 @@ class Environment:
 
     ``neighbours`` are the other releases of the repository that may run there too.
     ``created`` locates the scripts and instructions that create further objects, by kind and name.
+    ``is_discovered``: it was put together from a repository, and not given by the user.
     """
 
     name: str
     releases: tuple[Release, ...]
     neighbours: tuple[Release, ...] = ()
     created: Mapping[tuple[str, str], SourceLocation] = field(factory=dict)
+    is_discovered: bool = False
 
     @property
     def digest(self) -> str:
@@ -117,9 +119,37 @@ class Environment:
         return {document.title: each for each in self.releases for document in each.documents}
 
     def judge(self, invalid: Unread) -> Unread:
-        """Return an invalid document as its release judges it."""
-        owner = self._owners.get(invalid.title)
-        return owner.judge(invalid) if owner else invalid
+        """Return an invalid document as skipped, if it is invalid only under an assumption."""
+        if (owner := self._owners.get(invalid.title)) is None:
+            return invalid
+        invalid = owner.judge(invalid)
+        if invalid.obstacle is Obstacle.INVALID and (owner.tool or self.is_discovered):
+            for fix in self._doubts(invalid, owner):
+                return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
+        return invalid
+
+    def _doubts(self, invalid: Unread, owner: Release) -> Iterator[str]:
+        """Yield a next step for each way in which the document may work after all."""
+        document = next(each for each in owner.documents if each.title == invalid.title)
+        if invalid.defect is Defect.FEATURE_GATE:
+            yield "if your cluster has the gate on, pass --feature-gates NAME=true"
+        is_incomplete = invalid.defect is Defect.INCOMPLETE
+        if is_incomplete and _MERGED.search(document.text):
+            yield "correct it, or --exclude it if it is merged into an existing object"
+        if owner.owner or owner.is_literal or not self.is_discovered:
+            return
+        if is_incomplete and owner.may_lack_values:
+            yield VALUES_FIX
+        if document.kind == "Secret" and invalid.place.path.startswith("data"):
+            yield "encode the value, or --exclude the file if it is to be filled in"
+        if document.place.release:
+            return
+        if invalid.defect is Defect.CONFLICT:
+            yield "correct it, or --exclude one of the files if they are alternatives"
+        if not document.is_built_in and not nearest(document.kind, KINDS):
+            yield "correct it, or --exclude it if it is for another tool or CRD version"
+        if is_incomplete and _is_fragment(document):
+            yield "correct it, or --exclude it if it is a patch or an example"
 
     @property
     def documents(self) -> list[Document]:
@@ -137,6 +167,8 @@ class Environment:
         documents = self.documents
         found = read_documents(documents, keep_going=True)
         invalid = map(self.judge, found.unread)
+        titles = {each.title for each in found.unread}
+        rejected = [each for each in documents if each.title in titles]
         near = [document for each in self.neighbours for document in each.documents]
         elsewhere = {title: each.place for each in near for title in _supplied_by(each)}
         for kind, name in sorted(self.created.keys() - {(d.kind, d.name) for d in documents}):
@@ -152,6 +184,7 @@ class Environment:
             warnings=(*written, *found.warnings),
             unread=(*_unread_of(self.releases), *invalid),
             elsewhere=elsewhere,
+            unseen_pods=tuple(each for each in (*rejected, *near) if each.pod_labels),
         )
 
 
@@ -185,6 +218,14 @@ class Repository:
                 f"{', '.join(paths)}: the input has {count} environments ({names}); pass the "
                 f"directories of one, or {otherwise}"
             )
+
+
+def _is_fragment(document: Document) -> bool:
+    """Return whether it lacks what every whole object of its kind has, as a patch does."""
+    core = '"image"' if document.kind in (*WORKLOAD_KINDS, "Job", "Pod") else '"ports"'
+    is_unlabelled = document.kind in ("Deployment", "StatefulSet") and not document.pod_labels
+    has_core = document.kind in (*WORKLOAD_KINDS, "Job", "Pod", "Service")
+    return is_unlabelled or not document.name or (has_core and core not in document.text)
 
 
 def _supplied_by(document: Document) -> Iterator[str]:

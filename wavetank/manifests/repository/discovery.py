@@ -80,7 +80,11 @@ def read_repository(
         elif tree.is_file(path):
             survey.texts.append((name, space.text(path)))
     created = survey.created_outside()
-    environments = tuple(evolve(each, created=created) for each in group_roots(survey.roots()))
+    roots = survey.roots()
+    found = group_roots(roots)
+    is_one_release = len(roots) == 1 and not roots[0].releases[0].name.startswith("directory ")
+    is_discovered = len(found) > 1 or (survey.is_project and not is_one_release)
+    environments = tuple(evolve(e, created=created, is_discovered=is_discovered) for e in found)
     return Repository(environments, tuple(dict.fromkeys(space.passed_over)))
 
 
@@ -187,13 +191,17 @@ class _Survey:
         found = Unread(f"{noun} {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
         self.unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
 
+    @property
+    def is_project(self) -> bool:
+        """Whether the user gave the root of a repository."""
+        return any(os.path.exists(f"{top}/.git") for top in self.tops)
+
     def _is_top(self, folder: str) -> bool:
         return self.real(folder) in map(self.real, self.tops)
 
     def _is_aside(self, folder: str) -> bool:
         """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
-        is_project = any(os.path.exists(f"{top}/.git") for top in self.tops)
-        if not (is_project or self.charts or self.kustomizations):
+        if not (self.is_project or self.charts or self.kustomizations):
             return False
         return all(_ASIDE.search(os.path.relpath(folder, top)) for top in self.tops)
 

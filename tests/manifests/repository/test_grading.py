@@ -1,0 +1,122 @@
+"""In a repository, a finding that rests on an uncorroborated assumption is a note."""
+
+import pytest
+from attrs import evolve
+
+from tests.checks.small_inputs import claim, container, mounting, obj, service, workload
+from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading, with_metadata
+from tests.manifests.repository.layouts import read, unread, write
+from tests.manifests.repository.test_surroundings import as_files, verdicts
+from wavetank.checks.assumptions import Assumption
+from wavetank.checks.comparison.pairing import Pair
+from wavetank.checks.environments import prepare
+from wavetank.checks.runner import check, run_static_checks
+from wavetank.inventory.configuration import build_kube_config
+from wavetank.manifests.read import Extent
+
+ROLE, BINDING = MAY_CREATE
+PORT = {"ports": [{"containerPort": 90}]}
+
+
+def calling(url, **more):
+    variables = [{"name": k, "value": v} for k, v in ({"API_URL": url} | more).items()]
+    return [workload(container(env=variables), name="client"), workload(), service()]
+
+
+def electing(resource, group, *verbs):
+    rule = {"apiGroups": [group], "resources": [resource], "verbs": list(verbs)}
+    return [workload(container(args=["--leader-elect"])), ROLE | {"rules": [rule]}, BINDING]
+
+
+def only_finding(objects, extent=None):
+    manifests = prepare(read(as_files({"k8s/a.yaml": objects})).environments[0])
+    manifests = evolve(manifests, extent=extent or manifests.extent)
+    found = run_static_checks(manifests, build_kube_config(manifests)[0])
+    (finding,) = (each for each in found if each.type.id != "drain-outage")
+    return finding
+
+
+@pytest.mark.parametrize(
+    ("assumption", "assumed", "corroborated"),
+    [
+        ("COMPLETE", [workload(reading())], [workload(reading("stores")), SECRET]),
+        ("COMPLETE", [BINDING], [BINDING, with_metadata(ROLE, name="shop-maker")]),
+        (
+            "ATTACHED",
+            [workload(pod=mounting()), claim()],
+            [workload(pod=mounting()), claim(storageClassName="ceph-block")],
+        ),
+        (
+            "PORTS",
+            [workload(container(**PORT)), service()],
+            [workload(container(**PORT, readinessProbe={"tcpSocket": {"port": 90}})), service()],
+        ),
+        ("CALLS", calling("https://web"), calling("https://web:443")),
+        (
+            "NAMESPACE",
+            [with_metadata(BINDING, namespace="a"), ROLE],
+            [with_metadata(BINDING, namespace="a"), with_metadata(ROLE, namespace="b")],
+        ),
+        (
+            "LEASE_LOCK",
+            electing("configmaps", "", "*"),
+            electing("leases", "coordination.k8s.io", "get", "create"),
+        ),
+    ],
+)
+def test_an_assumption_needs_corroboration(assumption, assumed, corroborated):
+    note = only_finding(assumed)
+    assert (note.weight.label, note.doubts[0].name) == ("note", assumption)
+    assert Assumption[assumption].value in note.story[0]
+    for found in only_finding(corroborated), only_finding(assumed, Extent.CHANGE):
+        assert found.type == note.type and found.weight.label in ("error", "warning")
+
+
+def test_a_url_may_take_its_port_from_another_variable():
+    assert not verdicts({"a.yaml": calling("https://web", BACKEND_PORT="80")}, "a.yaml")
+
+
+def test_the_pods_of_an_invalid_workload_are_not_missing():
+    found = only_finding([workload(replicas=-1), workload(name="webs"), service()], Extent.WHOLE)
+    assert (found.weight.label, found.supplier) == ("note", "Deployment default/web")
+
+
+@pytest.mark.parametrize(("namespace", "weight"), [("default", "note"), ("shop", "warning")])
+def test_directories_interfere_only_in_a_stated_namespace(namespace, weight):
+    files = {f"{n}/x.yaml": [with_metadata(workload(), name=n, namespace=namespace)] for n in "ab"}
+    assert verdicts(files) == [f"{weight} selector-overlap"]
+
+
+@pytest.mark.parametrize(
+    ("document", "status"),
+    [
+        (workload() | {"spec": {"replicas": 2}}, "failed"),
+        (obj("Secret", "a", data={"key": "some-password"}), "failed"),
+        (obj("Secret", "a") | {"kind": "ImageStream"}, "failed"),
+        (workload() | {"kind": "Deploymnt"}, "invalid"),
+        (workload() | {"apiVersion": "apps.k8s.io/v1"}, "invalid"),
+        (workload(replicas=-1), "invalid"),
+    ],
+)
+def test_a_discovered_file_may_not_be_applied_as_it_is(document, status):
+    assert [*unread(read(as_files({"k8s/a.yaml": [document]}))).values()] == [status]
+    assert [*unread(read({}, "k8s/a.yaml")).values()] == ["invalid"]
+
+
+def test_input_without_a_workload_never_passes():
+    write(as_files({"a.yaml": [SECRET]}))
+    assert check(["a.yaml"], budget="1").is_undecided
+
+
+@pytest.mark.parametrize(
+    ("edited", "is_self_contained"),
+    [
+        (container(env=[{"name": "LEVEL", "value": "2"}], resources={"limits": {"cpu": 1}}), True),
+        (container(env=[{"name": "DB_HOST", "value": "db"}]), False),
+        (reading(), False),
+        (container(**PORT), False),
+    ],
+)
+def test_only_some_edits_involve_other_releases(edited, is_self_contained):
+    versions = (read(as_files({"a.yaml": [workload(each)]})) for each in (container(), edited))
+    assert Pair(*(e.environments[0] for e in versions)).is_self_contained == is_self_contained

@@ -1,0 +1,37 @@
+"""What a finding can rest on besides the manifests. ``grading.py`` decides what follows from it."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+
+class Assumption(Enum):
+    """Something that the input does not state. The value completes "assuming that"."""
+
+    # The input
+    COMPLETE = "nothing outside the input supplies what is missing"
+    UNREAD = "invalid or unread input changes nothing"
+    NAMESPACE = "objects without a namespace are applied to default"
+    TOGETHER = "their files are applied together"
+    FINAL = "no tool fills in the value"
+    EDITED_IN_PLACE = "the next version edits this object"
+
+    # The cluster
+    ATTACHED = "the StorageClass attaches its volumes"
+    NO_PROVISIONER = "the cluster has no other volume or provisioner"
+    NODES = "the cluster has no other suitable node"
+    NO_LABELS = "nothing else labels the pods or their namespace"
+    NO_GRANTS = "no other binding grants the access"
+    CONTROLLER = "no other controller handles it"
+    STRICT_INGRESS = "the Ingress controller accepts no targetPort"
+
+    # The programs
+    CALLS = "the program uses this address as it is written"
+    CLIENTS = "this traffic is needed"
+    PORTS = "containers listen on exactly their declared ports"
+    BEHAVIOUR = "the program behaves as its name and settings suggest"
+    LEASE_LOCK = "the program does not use the ConfigMap or Endpoints lock that its role allows"
+
+    def unless(self, is_evident: object) -> tuple[Assumption, ...]:
+        """Return the ``assumes`` of a finding that needs this one only for lack of evidence."""
+        return () if is_evident else (self,)

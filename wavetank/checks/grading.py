@@ -1,0 +1,147 @@
+"""Makes a finding a note if it rests on an assumption that nothing corroborates.
+
+A rule gives the severity that holds if its assumptions do, and lists those about the cluster and
+the programs. Those about the input are derived here, from the objects that the finding involves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from attrs import evolve
+
+from wavetank.checks.assumptions import Assumption
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.severities import lower_if_routine
+from wavetank.inventory.counterparts import find_counterpart, is_own_part, namesakes_of
+from wavetank.inventory.suppliers import find_declaration, find_supplier
+from wavetank.inventory.workloads import kind_and_key_of, split_title
+from wavetank.manifests import Manifests
+from wavetank.manifests.read import Extent
+from wavetank.manifests.releases import releases_of
+
+CORROBORATED = {
+    Extent.PARTIAL: set[Assumption](),
+    Extent.WHOLE: {*Assumption} - {Assumption.UNREAD, Assumption.NAMESPACE, Assumption.LEASE_LOCK},
+    Extent.CHANGE: {*Assumption},
+}
+"""What is granted for each type of input. For the others, the input itself gives cause to doubt."""
+
+_POLICY_TYPES = ("network-policy-blocks-call", "network-policy-blocks-dns", "service-unreachable")
+_ADMISSION_TYPES = ("quota-rejects-pods", "quota-rejects-objects", "pods-rejected")
+
+RESOLVED_BY = {
+    **dict.fromkeys(_POLICY_TYPES, ("NetworkPolicy",)),
+    "quota-rejects-pods": ("LimitRange",),
+    "hpa-metric-unavailable": ("LimitRange",),
+    "pdb-blocks-drain": ("HorizontalPodAutoscaler",),
+    "rbac-missing-permission": ("RoleBinding", "ClusterRoleBinding"),
+    "reference-grant-missing": ("ReferenceGrant",),
+    "drain-outage": ("PodDisruptionBudget",),
+}
+"""By type of finding, the kinds of which one more object, of any name, can resolve it."""
+
+_RIVALRY = ("selector-overlap", "pdb-overlap", "hpa-overlap", "host-port-conflict")
+"""The types that two alternative files of one directory would cause."""
+
+INTERFERENCE = (
+    *("service-selects-wrong-pods", "pdb-selects-job-pods", "install-waits-for-hook"),
+    *_RIVALRY,
+    *_POLICY_TYPES,
+    *_ADMISSION_TYPES,
+)
+"""The types in which objects get in each other's way, and which vanish if they never meet."""
+
+
+def grade(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+    """Return the finding as it is, or as a note that names what it assumes.
+
+    Such a note is not reproduced, since an experiment would only repeat the assumption.
+    """
+    if finding.doubts or finding.undecided:
+        return finding
+    if finding.missing:
+        finding = _with_origin(finding, manifests)
+    if finding.supplier:
+        kind, _, name = split_title(finding.missing)
+        what = f"{finding.missing}, which" if name else f"a {kind} that"
+        line = f"{finding.about} needs {what} is not in the input; {finding.supplier} may supply it"
+        finding = evolve(finding, suggestion="make sure that the cluster has it")
+        return _as_note(finding, line, Assumption.COMPLETE)
+    if lower_if_routine(finding, manifests).weight is Severity.NOTE:
+        return finding
+    assumed = dict.fromkeys((*_about_input(finding, manifests), *finding.assumes))
+    if doubts := [each for each in assumed if each not in CORROBORATED[manifests.extent]]:
+        return _as_note(finding, f"assuming that {doubts[0].value}, {finding.story[0]}", *doubts)
+    return finding
+
+
+def _as_note(finding: ManifestFinding, line: str, *doubts: Assumption) -> ManifestFinding:
+    story = (line, *finding.story[1:])
+    return evolve(finding, story=story, weight=Severity.NOTE, experiment=None, doubts=doubts)
+
+
+def _with_origin(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+    """Add what may supply the missing object, or what was meant: the strongest evidence counts."""
+    wanted = manifests, finding.missing, finding.about
+    if finding.meant:
+        is_new = manifests.extent is Extent.CHANGE
+        return finding if is_new else evolve(finding, supplier=find_declaration(*wanted))
+    meant = find_counterpart(*wanted)
+    supplier = find_supplier(*wanted, by_name=bool(meant))
+    return evolve(finding, supplier=supplier, meant="" if supplier else meant)
+
+
+def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Assumption]:
+    releases, kind = releases_of(manifests), finding.type.id
+    if finding.missing:
+        others = (*namesakes_of(manifests, finding.missing), *filter(None, (finding.meant,)))
+        apart = [e for e in others if split_title(e)[1] != split_title(finding.missing)[1]]
+        floating = [e for e in (finding.about, *apart) if apart and releases.is_floating(e)]
+        if floating and (
+            manifests.extent is Extent.PARTIAL or any(map(releases.is_undeployed, floating))
+        ):
+            yield Assumption.NAMESPACE
+        if not (finding.meant or is_own_part(manifests, finding.missing, finding.about)):
+            yield Assumption.COMPLETE
+    if any(_is_unread(manifests, each, finding.about) for each in RESOLVED_BY.get(kind, ())):
+        yield Assumption.UNREAD
+    if kind in INTERFERENCE and _may_never_meet(finding, manifests):
+        yield Assumption.TOGETHER
+    if finding.about_nodes and any(not e.status.allocatable for e in manifests.of_kind("Node")):
+        yield Assumption.NODES  # such a Node only sets labels or taints
+
+
+def _is_unread(manifests: Manifests, kind: str, about: str) -> bool:
+    """Return whether the namespace has an object of this kind that is invalid or checked apart."""
+    namespace = split_title(about)[1]
+    if any(split_title(e.title)[:2] in ((kind, namespace), (kind, "")) for e in manifests.unread):
+        return True
+    if kind == "NetworkPolicy" and any(
+        each.namespace == namespace and not each.is_invalid for each in manifests.unread
+    ):
+        return True
+    own = set(map(kind_and_key_of, manifests.of_kind(kind)))
+    return not releases_of(manifests).is_floating(about) and any(
+        each.startswith(f"{kind} {namespace}/") for each in manifests.elsewhere.keys() - own
+    )
+
+
+def _may_never_meet(finding: ManifestFinding, manifests: Manifests) -> bool:
+    """Return whether it involves parts of the input that only share the lack of a namespace."""
+    releases, objects = releases_of(manifests), [*getattr(finding.experiment, "objects", ())]
+    if finding.type.id in _ADMISSION_TYPES:
+        objects += (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("LimitRange"))
+    involved = (finding.about, finding.subject, *finding.mentions, *objects)
+    is_global = finding.type.id == "host-port-conflict"
+    places = (
+        releases.place_of(each)
+        for each in involved
+        if releases.is_floating(each) or (is_global and not releases.is_deployed(each))
+    )
+    units = {
+        each.release or (each.file if finding.type.id in _RIVALRY else Path(each.file).parent)
+        for each in filter(None, places)
+    }
+    return len(units) > 1
