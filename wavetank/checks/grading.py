@@ -129,11 +129,14 @@ def _is_unread(manifests: Manifests, kind: str, about: str) -> bool:
 
 
 def _may_never_meet(finding: ManifestFinding, manifests: Manifests) -> bool:
-    """Return whether it involves parts of the input that only share the lack of a namespace."""
+    """Return whether it involves parts of the input that nothing shows to go together."""
     releases, objects = releases_of(manifests), [*getattr(finding.experiment, "objects", ())]
     if finding.type.id in _ADMISSION_TYPES:
-        objects += (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("LimitRange"))
+        limits = (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("LimitRange"))
+        objects += (e for e in limits if e.metadata.namespace == split_title(finding.about)[1])
     involved = (finding.about, finding.subject, *finding.mentions, *objects)
+    if len({releases.is_deployed(each) for each in involved if releases.place_of(each)}) > 1:
+        return True
     is_global = finding.type.id == "host-port-conflict"
     places = (
         releases.place_of(each)

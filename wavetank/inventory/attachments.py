@@ -30,8 +30,8 @@ _BLOCK_STORAGE = re.compile(r"longhorn|rbd|block|iscsi|\bebs|\b(gp|io)\d|rwo|man
 def is_storage_known(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
     """Return whether the input has the claim's volume or class, or the class's name tells."""
     sources, releases = _sources(manifests, claim), releases_of(manifests)
-    if class_name(claim) is None and not releases.is_deployed(claim):  # its cluster is unknown
-        sources = [each for each in sources if not releases.are_separate(each, claim)]
+    if class_name(claim) is None:  # a default class counts only in the claim's own cluster
+        sources = [each for each in sources if not releases.may_be_alternatives(each, claim)]
     return bool(sources or _BLOCK_STORAGE.search(class_name(claim) or ""))
 
 

@@ -76,10 +76,12 @@ def find_supplier(
 
 
 def find_declaration(manifests: Manifests, title: str, user: str) -> str:
-    """Return the input that declares this very object, but is invalid or is checked separately."""
+    """Return the input that declares this very object, but is not checked with these."""
     kind, namespace, name = split_title(title)
     if kind == "Pod":
         return next(_selected_elsewhere(manifests, user), "")
+    for each in (e for e in manifests.resources if e.title == title):
+        return f"the {each.data['apiVersion']} object in {each.place.file}"
     if place := manifests.elsewhere.get(title):
         return place.release or f"file {place.file}"
     named = (each for each in manifests.unread if name and split_title(each.title)[2] == name)

@@ -72,6 +72,13 @@ def test_an_assumption_needs_corroboration(assumption, assumed, corroborated):
         assert found.type == note.type and found.weight.label in ("error", "warning")
 
 
+def test_an_object_in_a_version_that_is_not_modelled_is_not_missing():
+    pod = {"resourceClaims": [{"name": "gpu", "resourceClaimName": "gpu"}]}
+    old = SECRET | {"apiVersion": "resource.k8s.io/v1beta1", "kind": "ResourceClaim"}
+    objects = [workload(pod=pod), with_metadata(old, name="gpu")]
+    assert "note device-claim-missing" in verdicts({"a.yaml": objects})
+
+
 def test_a_url_may_take_its_port_from_another_variable():
     assert not verdicts({"a.yaml": calling("https://web", BACKEND_PORT="80")}, "a.yaml")
 
@@ -95,6 +102,7 @@ def test_directories_interfere_only_in_a_stated_namespace(namespace, weight):
         (obj("Secret", "a") | {"kind": "ImageStream"}, "failed"),
         (workload() | {"kind": "Deploymnt"}, "invalid"),
         (workload() | {"apiVersion": "apps.k8s.io/v1"}, "invalid"),
+        (workload(replicas="COUNT"), "failed"),
         (workload(replicas=-1), "invalid"),
     ],
 )

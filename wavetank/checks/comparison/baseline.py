@@ -134,7 +134,7 @@ class Baseline:
         stops = finding.type.is_blocking or (is_running and finding.type.id in REGRESSIONS)
         if not stops or finding.is_conditional or finding.about_nodes or finding.undecided:
             return finding
-        if finding.missing in self._declared:
+        if finding.missing in self._declared - declared_names(self._new):
             if finding.supplier and may_be_replaced(finding.missing, self._new, changed):
                 return finding
             story = f"{finding.about} needs {finding.missing}, which the change removes"

@@ -10,7 +10,7 @@ from functools import cached_property
 from attrs import evolve, field, frozen
 
 from wavetank.manifests.approximations import generated_secret_names
-from wavetank.manifests.documents import Document, digest_of
+from wavetank.manifests.documents import Document, digest_of, string_of
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.located_yaml import Defect, ReaderWarning, SourceLocation
 from wavetank.manifests.read import Manifests, read_documents
@@ -23,7 +23,7 @@ from wavetank.support.namespaces import current_namespace
 PLACEHOLDER = re.compile(
     r"\$[{(]?[A-Za-z_]|\{\{|#\{|<[\w #:/.-]+>|__[A-Z]\w*__|%\w+%|ENC\[|[.-]invalid\b"
     r"|\b(op|vault|ref\+\w+)://|(?i:change|replace)[-_ ]?(?i:me|with)|PLACEHOLDER|YOUR[-_]"
-    r"|^[A-Z]+(_[A-Z0-9]+)+$"
+    r"|^[A-Z]+(_[A-Z0-9]+)+$|[a-z]-[A-Z]{4,}\b|\b[A-Z]{4,}-[a-z]"
 )
 """Marks a value that a script or a tool replaces before the manifest is applied."""
 
@@ -79,6 +79,9 @@ class Release:
         if isinstance(value, dict | list):
             parts = value.values() if isinstance(value, dict) else value
             values = [each.value or "" for each in parts if isinstance(each.value, str | None)]
+            values += [
+                "" for e in parts if isinstance(e.value, dict) and [*e.plain().values()] == [None]
+            ]
         else:
             values = [str(value)]
         if any(map(PLACEHOLDER.search, (*values, invalid.title))):
@@ -144,6 +147,9 @@ class Environment:
             yield "encode the value, or --exclude the file if it is to be filled in"
         if document.place.release:
             return
+        value = string_of(document.item.find(invalid.place.path)[0])
+        if value.isupper() and value.isalpha() and not invalid.place.path.endswith("protocol"):
+            yield "correct it, or substitute the value first if it is a placeholder"
         if invalid.defect is Defect.CONFLICT:
             yield "correct it, or --exclude one of the files if they are alternatives"
         if not document.is_built_in and not nearest(document.kind, KINDS):
