@@ -312,14 +312,17 @@ def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
 
 
 def _waiting_elsewhere(view: View, obj: KubeObject, owner: OwnerReference) -> Iterator[Dependent]:
-    """Yield the owner if it waits in another namespace: an invalid reference blocks it too."""
+    """Yield the owner if it waits, though the reference is invalid: it blocks by UID alone."""
     row = kind_of(view, owner)
-    if row is None or (obj.metadata.namespace and _as_shown(view, obj, owner)):
+    if row is None:
+        caches = () if owners_kind(owner) in KINDS else tuple(view.caches)
+    elif obj.metadata.namespace and _as_shown(view, obj, owner):
         return
-    cache = view.cache(EVERYTHING if EVERYTHING in view.kinds else row.name)
-    for each in cache.objects.values():
-        if each.obj.metadata.uid == owner.uid and waits_for_dependents(each.obj):
-            yield Dependent(row.name, key_of(each.obj))
+    else:
+        caches = (view.cache(EVERYTHING if EVERYTHING in view.kinds else row.name),)
+    for each in (entry.obj for cache in caches for entry in cache.objects.values()):
+        if each.metadata.uid == owner.uid and waits_for_dependents(each):
+            yield Dependent(each.kind, key_of(each))
 
 
 def _has_work(view: View, obj: KubeObject) -> bool:

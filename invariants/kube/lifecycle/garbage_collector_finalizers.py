@@ -17,7 +17,8 @@ from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
     ORPHAN_FINALIZER,
-    is_out_of_scope,
+    is_custom,
+    is_resolvable,
     lacks_definition,
     waits_for_dependents,
 )
@@ -273,7 +274,7 @@ def _blockers(
                 is_stopping = isinstance(obj, Pod) and is_deleting(obj)
                 is_missed = f"{obj.kind} {key_of(obj)}" in missed
                 is_invalid = any(
-                    is_out_of_scope(obj, e) or lacks_definition(e, objects)
+                    lacks_definition(e, objects) if is_custom(e) else not is_resolvable(obj, e)
                     for e in obj.metadata.owner_references
                 )
                 if is_held or is_stopping or is_missed or is_invalid:

@@ -117,6 +117,8 @@ def _targets(draft: Draft, group: str) -> list[tuple[list[Manifest], int]]:
 def _varied(old: Manifest, group: str, name: str, variation: Manifest) -> Manifest:
     if group == "field":
         return _with_own_node_ports(with_boundary(old, name))
+    if old["kind"] not in variation.get("$kinds", KINDS):
+        return old
     new: Manifest = copied(old)
     part = (group in POD_GROUPS and pod_of(new)) or new
     if group == "rule":

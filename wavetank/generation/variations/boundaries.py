@@ -58,6 +58,8 @@ def _values(struct: str, key: str) -> Mapping[str, Any]:
         values = {each: each for each in field.values}
     if key in _POD_COUNTS:
         del values["max"]
+    elif prefix == "RollingUpdateDeployment.maxSurge":
+        values["max"] = 6  # proportional scaling creates that many further pods
     values = {name: v for name, v in values.items() if is_written(v, struct, key, field)}
     if not field.required:  # Kubernetes takes most empty values for unset
         values["unset"] = None

@@ -6,6 +6,7 @@
 #   a?.b            only if there is an a
 #   a+              append to a list
 #   $name, $name:N  in a value: the object's name, or that name padded to N characters
+#   $kinds          only objects of these kinds
 #   $copy           add the changed object, and keep the original
 #   $objects, $controllers, $behaviours   add these to the cluster
 
@@ -134,7 +135,7 @@ placement:
         handler: runc
         scheduling: {nodeSelector: {topology.kubernetes.io/zone: zone-a}, tolerations: [{key: dedicated, operator: Exists}]}
   two gates: {spec.schedulingGates: [{name: example.com/gate}, {name: example.com/quota}]}
-  bound: {spec.nodeName: n1}
+  bound: {spec.nodeName: n1, $kinds: [Pod, Job]}  # others replace rejected pods without end
   empty affinity: {spec.affinity: {nodeAffinity: {}, podAffinity: {}, podAntiAffinity: {}}}
   named node:
     spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms+:
