@@ -58,9 +58,9 @@ WEIGHTS = {
     Sort.SINGLE: (0.02,),
     Sort.MULTIPLE: (0.001,),
     Sort.WRITTEN: (1.2,),
-    Sort.PINNED: (12,),
+    Sort.PINNED: (30,),
     Sort.KILLS: (4,),
-    Sort.VARIATION: (1, 0.3, 0.1),
+    Sort.VARIATION: (0.7, 0.25, 0.1),
 }
 """The value of reaching a feature for the first time, the second time, and so on."""
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from array import array
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
+from itertools import chain, repeat
 from random import Random
 
 from attrs import evolve
@@ -29,8 +30,9 @@ from wavetank.scenarios.seed_corpus import Branch, Scenario
 START_COST, BRANCH_COST, OPERATION_COST = 25, 5, 3
 """The cost, in small steps, of building a cluster, ending a branch, and an edit or a patch."""
 
-VARIATIONS_PER_ATTEMPT = (4, 3, 2)
-NEW_EDITS, FIRST_NEW_EDIT, RANDOM_BRANCHES = 4, 11, 7
+VARIATIONS_PER_ATTEMPT = (3, 2, 2, 1)
+NEW_EDITS = ("edit3", "edit4", "edit5", "edit6", "edit6")
+FIRST_NEW_EDIT, BRANCHING_COST = 11, 550
 """What is tried on each seed. New edits have numbers that no script uses."""
 
 MAX_LOSS, MAX_GROWTH = 0.25, 1.15
@@ -94,6 +96,9 @@ class Grower:
         cluster = build_cluster(plain.seed.recipe)
         own = {each for each in plain.features if each & SORT_MASK <= Sort.FAULT}
         edits = self._new_edits(cluster)
+        if edits and (last := self.measure(evolve(plain.seed, vary=edits))):
+            best = last if self._keeps(plain, own, last) else plain
+        edits = best.seed.vary
         for count in (VARIATIONS_PER_ATTEMPT if varies else ()) if cluster.options else ():
             vary = {**self._more_variations(cluster, best.seed.vary, count), **edits}
             if last := self.measure(evolve(plain.seed, vary=vary)):
@@ -101,16 +106,15 @@ class Grower:
                     best = last
                 elif self._is_new(last):
                     others.append(evolve(last, seed=next(last.seed.expanded())))
-        if best is plain and edits:
-            last = self.measure(evolve(plain.seed, vary=edits))
-            best = last if last and self._keeps(plain, own, last) else plain
         trunk = best if best is last else self.measure(best.seed)
         self.times.update(best.features)
         return [trunk, *self._branches(trunk)] if trunk else [plain], others
 
     def _keeps(self, plain: Entry, own: set[int], varied: Entry) -> bool:
-        loss = worth(own.difference(varied.features), self.times)
-        return loss <= MAX_LOSS and varied.cost <= plain.cost * MAX_GROWTH
+        lost = own.difference(varied.features)
+        reacts_alike = not any(each & SORT_MASK in (Sort.REACTION, Sort.FAULT) for each in lost)
+        is_cheap = varied.cost <= plain.cost * MAX_GROWTH
+        return reacts_alike and is_cheap and worth(lost, self.times) <= MAX_LOSS
 
     def _is_new(self, entry: Entry) -> bool:
         new = [each for each in entry.features if each not in self.times]
@@ -130,26 +134,34 @@ class Grower:
 
     def _more_variations(self, cluster: Cluster, vary: Recipe, count: int) -> Recipe:
         sizes = {
-            name: (len(set(options)) - 1) ** 0.5
+            name: (len(set(options)) - 1) ** 0.5 * (1 if name.islower() else 2)  # that of one kind
             for name, options in cluster.options.items()
             if name.startswith(VARIATION) and not options[0] and any(options)
         }
-        more = dict(vary)
-        for name in self._random.choices([*sizes], [*sizes.values()], k=count) if sizes else ():
+        more = {name: value for name, value in vary.items() if is_feature(name)}
+        config = build_cluster({**cluster.recipe, **more}).config
+        for name in self._random.choices([*sizes], [*sizes.values()], k=3 * count) if sizes else ():
             options = more.get(name, cluster.taken[name]), self._least_tried(cluster, name, name)
-            more[name] = "+".join(str(each) for each in options if each)
+            wider = more | {name: "+".join(str(each) for each in options if each)}
+            if (varied := build_cluster({**cluster.recipe, **wider}).config) != config:
+                more, config, count = wider, varied, count - 1
+            if not count:
+                break
         return more
 
     def _new_edits(self, cluster: Cluster) -> Recipe:
-        names = [e for e, options in cluster.options.items() if e[:4] == "edit" and any(options)]
+        names = [name for name in NEW_EDITS if any(cluster.options.get(name, ()))]
         free = (f"edit{n}" for n in range(FIRST_NEW_EDIT, 99) if f"edit{n}" not in cluster.recipe)
-        return {next(free): self._least_tried(cluster, e, "edit") for e in names[-NEW_EDITS:]}
+        return {next(free): self._least_tried(cluster, e, "edit") for e in names}
 
     def _branches(self, trunk: Entry) -> Iterator[Entry]:
         """Try branches of the trunk, which was played last, and yield those worth their cost."""
         edits = [(f"edit {e[4:]}", "settle") for e in trunk.seed.vary if not is_feature(e)]
-        for commands in (*edits, *[()] * RANDOM_BRANCHES):
-            before = small_steps_checked()
+        until = small_steps_checked() + BRANCHING_COST
+        for commands in chain(edits, repeat(())):
+            before, until = small_steps_checked(), until - 2 * BRANCH_COST
+            if before >= until:
+                return
             at, outcome = self._search.new_branch(*commands)
             branch = at, outcome.scenario.script[at:]
             if entry := self._entry(trunk.seed, outcome, before, branch):

@@ -195,13 +195,17 @@ class Player:
 
     def _edit(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
-            self._note("edit", edit_detail(self.cluster.recipe, int(number)))
-            self._perform(addressed(edit.make, self.run.world))
+            self._perform_edit("edit", int(number), addressed(edit.make, self.run.world))
 
     def _revert(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
-            self._note("revert", edit_detail(self.cluster.recipe, int(number)))
-            self._perform(addressed(edit.revert, self.run.world))
+            self._perform_edit("revert", int(number), addressed(edit.revert, self.run.world))
+
+    def _perform_edit(self, name: str, number: int, actions: Iterable[Action]) -> None:
+        plane = self.run.world
+        self._perform(actions)
+        if self.run.world is not plane:
+            self.met |= disturbances(plane, name, edit_detail(self.cluster.recipe, number))
 
     def _note(self, name: str, detail: str) -> None:
         self.met |= disturbances(self.run.world, name, detail)
