@@ -86,6 +86,8 @@ def features_of(outcome: Outcome) -> frozenset[int]:
             found.add(feature(Sort.ANY_SUBJECT, kind, *parts))
         if kind == combinations.VALUE and _is_written(parts[0]):
             found.add(feature(Sort.VARIATION, *parts))
+    restarts = (each for each in outcome.met if each.name in ("crash", "crash_node"))
+    found.update(feature(Sort.IN_PHASE, *each) for each in restarts)
     edits = (each.detail.partition(" & ")[0] for each in outcome.met if each.name == "edit")
     return frozenset(found).union(feature(Sort.VARIATION, e) for e in edits if _is_written(e))
 

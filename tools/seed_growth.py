@@ -27,8 +27,9 @@ from wavetank.scenarios.combinations import VARIATION, is_feature
 from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import Branch, Scenario
 
-START_COST, BRANCH_COST, OPERATION_COST = 25, 5, 3
-"""The cost, in small steps, of building a cluster, ending a branch, and an edit or a patch."""
+START_COST, BRANCH_COST = 25, 5
+ACTION_COSTS = {"apply": 3, "patch_object": 3, "issue_request": 10}
+"""The cost, in small steps, of building a cluster, ending a branch, and the slowest actions."""
 
 VARIATIONS_PER_ATTEMPT = (3, 2, 2, 1)
 NEW_EDITS = ("edit3", "edit4", "edit5", "edit6", "edit6")
@@ -91,6 +92,8 @@ class Grower:
 
         Also return new seeds: variations that changed the run, and reached new features.
         """
+        if "session" in plain.seed.recipe:  # a fixed series of API requests
+            return [plain], []
         self.times.subtract(plain.features)
         best, last, others = plain, None, []
         cluster = build_cluster(plain.seed.recipe)
@@ -179,8 +182,7 @@ class Grower:
             self._on_violation(outcome)
             return None
         actions = outcome.run.actions[outcome.run.inherited :]
-        operations = sum(each.kind() in ("apply", "patch_object") for each in actions)
-        cost = small_steps_checked() - before + OPERATION_COST * operations
+        cost = small_steps_checked() - before + sum(ACTION_COSTS.get(e.kind(), 0) for e in actions)
         cost += BRANCH_COST if branch else START_COST
         return Entry(seed, array("q", features_of(outcome)), cost, len(actions), branch)
 
