@@ -6,7 +6,7 @@ search   Search for further conditions, and minimize the scenarios that reach th
 pin      For each catalogued upstream bug, find a seed that detects it.
 mutate   Do the same for mutants that omit a rarely reached condition.
 grow     Add variations and branches to the best seeds.
-check    Play the chosen seeds with all invariants, and the pinned ones with their bugs.
+check    Play the chosen seeds with all invariants, and the varied ones with their bugs.
 write    Rank the seeds, and write both tiers.
 
 Results go to a journal at once, so the same command resumes an interrupted build. Delete it
@@ -111,7 +111,9 @@ class Build:
         known = self.journal["measure"]
         with self._grower() as grower:
             for seed in self._own([e for e in self.seeds.values() if e.id not in known]):
-                self.journal.put("measure", seed.id, grower.measure(seed))
+                self.journal.put("measure", seed.id, entry := grower.measure(seed))
+                if entry is None:
+                    print(f"left out: {seed.to_json()}", flush=True)
 
     def convert(self) -> None:
         known = self.journal["convert"]
@@ -197,6 +199,10 @@ class Build:
         with record_conditions(thorough=True, packages=PACKAGES) as probes:
             return dict(zip(Recorder(probes).conditions, probes.goals, strict=True))
 
+    @cached_property
+    def _bugs(self) -> dict[str, Defect]:
+        return self.defects | {mutant.id: mutant for mutant, _ in omissions(self._goals)}
+
     @contextmanager
     def _grower(self, resumed_at: int = 0) -> Iterator[Grower]:
         seed = crc32(f"{self.options.seed} {self.options.part} {resumed_at}".encode())
@@ -277,13 +283,19 @@ class Build:
 
     def _check(self, seeds: Iterable[Scenario]) -> bool:
         """Record which scenarios hold and still detect their bugs. Return whether all do."""
-        known, pins, is_clean = self.journal["check"], self.journal["pin"], True
+        known, pins, is_clean = (
+            self.journal["check"],
+            self.journal["pin"] | self.journal["mutate"],
+            True,
+        )
         for seed in seeds:
             scenarios = list(seed.expanded())
             if all(each.id in known for each in scenarios):
                 continue
-            bugs = [bug for name, bug in self.defects.items() if pins.get(name) == seed.id]
+            bugs = [bug for name, bug in self._bugs.items() if pins.get(name) == seed.id]
             holds = not seed.vary or all(self._detecting(bug, scenarios[:1]) for bug in bugs)
+            if not holds:
+                print(f"{seed.id}: its variations hide a bug, and are left out", flush=True)
             for scenario in scenarios:
                 outcome = self._checked.play(scenario)
                 if outcome and outcome.run.findings:

@@ -23,7 +23,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.step_failures import small_steps_checked
-from wavetank.scenarios.combinations import VARIATION, is_feature
+from wavetank.scenarios.combinations import VARIATION, is_feature, subject_of
 from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import Branch, Scenario
 
@@ -40,6 +40,11 @@ MAX_LOSS, MAX_GROWTH = 0.25, 1.15
 """The value that variations may take from a seed, and the factor by which its cost may rise."""
 
 
+class _RecordedSearch(ScenarioSearch):
+    def _suits_session(self, *_: object) -> bool:
+        return True  # the recorder is not a user's invariant
+
+
 class Grower:
     """Plays scenarios while features are recorded. ``on_violation`` gets those that fail.
 
@@ -52,7 +57,7 @@ class Grower:
         liveness = [each for each in invariants_for(KUBE, "") if each.kind is Kind.EVENTUALLY]
         checker = Checker.of(KUBE, (*liveness, self.recorder.invariant()))
         self._probes, self._random, self._on_violation = probes, Random(seed), on_violation
-        self._search = ScenarioSearch(checker, self._random, self.recorder.take)
+        self._search = _RecordedSearch(checker, self._random, self.recorder.take)
         self._tried: Counter[tuple[Scalar, ...]] = Counter()
 
     def measure(self, seed: Scenario) -> Entry | None:
@@ -75,7 +80,7 @@ class Grower:
         if worth(new, self.times) < 1:
             return None
         best, seed = None, entry.seed
-        names = [name for name in seed.recipe if "subject" in seed.recipe and name != "subject"]
+        names = [name for name in seed.recipe if subject_of(seed.recipe) and name != "subject"]
         used = {f"edit{e.split()[1]}" for e in seed.script if e.startswith(("edit ", "revert "))}
         unused = [name for name in names if not is_feature(name) and name not in used]
         cuts = [(unused + _part(names, n), 0) for n in range(3) if names]
@@ -127,7 +132,7 @@ class Grower:
 
     def _least_tried(self, cluster: Cluster, name: str, kind: str) -> Scalar:
         """Return the option of a choice that was tried least in this subject, and then in any."""
-        subject, tried = cluster.recipe["subject"], self._tried
+        subject, tried = cluster.taken["subject"], self._tried
         option = min(
             filter(None, dict.fromkeys(cluster.options[name])),
             key=lambda e: (tried[subject, kind, e], tried[kind, e], self._random.random()),

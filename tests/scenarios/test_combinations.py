@@ -76,7 +76,7 @@ def test_aimed_events_cover_more_than_random_ones():
 
 
 def test_the_totals_do_not_depend_on_what_was_reached():
-    recipe = {"subject": "deployment", "web.paused": True, "web.replicas": 77, "unknown": 1}
+    recipe = {"web.paused": True, "web.replicas": 77, "unknown": 1}
     covered = set(combinations_of(recipe, [Disturbance("edit", "web.paused=false", "suspended")]))
     nothing, some = (combination_report(each, ["deployment"]) for each in ((), covered))
     assert [row.total for row in nothing] == [row.total for row in some]

@@ -14,6 +14,7 @@ from random import Random
 from typing import NamedTuple, TypeAlias
 
 from wavetank.generation.choices import Recipe, Scalar, Source, is_same
+from wavetank.generation.subjects import SIMPLEST
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action
@@ -66,6 +67,12 @@ def edit_detail(recipe: Recipe, number: int) -> str:
     return str(recipe.get(f"edit{number}", ""))
 
 
+def subject_of(recipe: Recipe) -> str:
+    """Return the subject of a generated cluster, or "" for any other."""
+    is_generated = recipe.keys().isdisjoint(("variant", "template", "manifests", "session"))
+    return str(recipe.get("subject", SIMPLEST)) if is_generated else ""
+
+
 def is_feature(name: str) -> bool:
     """Return whether a choice describes the initial cluster."""
     return name != "subject" and not name.removeprefix("edit").isdecimal()
@@ -79,7 +86,7 @@ def value_combinations(subject: str, name: str, value: Scalar) -> list[Combinati
 
 def combinations_of(recipe: Recipe, met: Iterable[Disturbance]) -> Iterator[Combination]:
     """Yield the combinations of a scenario. Only generated clusters have any."""
-    if not (subject := str(recipe.get("subject", ""))):
+    if not (subject := subject_of(recipe)):
         return
     features = sorted(filter(is_feature, recipe))
     for name in features:
