@@ -81,6 +81,8 @@ def main() -> int:
     options = parser.parse_args()
     gc.set_threshold(GC_THRESHOLD)
     if options.triage:
+        if not options.triage.is_file():
+            parser.error(f"{options.triage}: no such file; a hunt without alarms writes none")
         return 1 if triage(options.triage) else 0
     if len(options.seeds) != 2 or options.seeds[0] > options.seeds[1]:
         parser.error("expected MODEL FIRST_SEED LAST_SEED, or --triage FILE")

@@ -12,7 +12,7 @@ from typing import Any
 
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod import Pod, PodSpec, is_terminal
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.asks import Ask
@@ -66,8 +66,11 @@ def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
     mirror = view.get(Pod, key)
     if mirror is not None:
         if not is_outdated(mirror, uid, machine):
-            return evolve(mirror, metadata=evolve(mirror.metadata, uid=uid))
+            spec = _without_edits(mirror.spec, pod.spec)
+            return evolve(mirror, metadata=evolve(mirror.metadata, uid=uid), spec=spec)
         yield Delete(Pod.kind, key, uid=mirror.metadata.uid, grace_period_seconds=0)
+    if (sandbox := machine.pods.get(uid)) and sandbox.evicted and not sandbox.containers:
+        return pod  # a rejected pod has no worker that would create its mirror
     node = view.get(Node, machine.name)
     owners: tuple[OwnerReference, ...] = ()
     if node is not None:
@@ -75,6 +78,16 @@ def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
     metadata = evolve(pod.metadata, uid=Uid(""), owner_references=owners)
     yield Create(evolve(pod, metadata=metadata))
     return pod
+
+
+def _without_edits(mirror: PodSpec, static: PodSpec) -> PodSpec:
+    """Return a mirror pod's spec with the static pod's deadline, which no client can change."""
+    name = "activeDeadlineSeconds"
+    if mirror.rest.get(name) == (seconds := static.rest.get(name)):
+        return mirror
+    return evolve(
+        mirror, rest=mirror.rest.set(name, seconds) if seconds else mirror.rest.discard(name)
+    )
 
 
 def told(pod: Pod) -> Pod:

@@ -7,6 +7,7 @@ retries may leave the desired state intact, so that no convergence invariant rep
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
@@ -15,10 +16,11 @@ from wavetank.invariants.kube.controllers.waste import REPEATS
 from wavetank.invariants.kube.oracle.names import LONGEST_DAEMON_SET_NAME, is_built_in
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events, watched_streams
 from wavetank.invariants.kube.oracle.state import is_not_a_success
+from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import about
-from wavetank.model.api.meta import controller_of
-from wavetank.model.apiserver.requests import Create, Get, List, Request, target_of
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.apiserver.requests import Create, Get, List, Request, Update, target_of
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -71,6 +73,13 @@ def _watched_kinds(plane: ControlPlane, process: str) -> frozenset[str]:
     return frozenset(each.partition("@")[0] for each in watched_streams(plane, process))
 
 
+def _adds_claims(plane: ControlPlane, obj: Any) -> bool:
+    """Return whether an update gives a StatefulSet's pod claims that it lacks (anomaly C9)."""
+    owner, stored = controller_of(obj), plane.stored_object(obj.kind, key_of(obj))
+    is_member = obj.kind == "Pod" and owner and owner.kind == "StatefulSet"
+    return bool(is_member and stored and {*claim_keys(obj)} - {*claim_keys(stored)})
+
+
 def _is_writers_fault(plane: ControlPlane, seen: Answered) -> bool:
     """Return whether a writer whose watches are up to date could have avoided the rejection."""
     request, response = seen.request, seen.response
@@ -80,6 +89,8 @@ def _is_writers_fault(plane: ControlPlane, seen: Answered) -> bool:
             return False
         if isinstance(request, Create) and kind in FROM_TEMPLATES:
             return any(e.field.startswith("metadata.ownerReferences") for e in response.causes)
+        if isinstance(request, Update) and _adds_claims(plane, request.obj):
+            return False
         return not plane.objects("MutatingWebhookConfiguration")
     is_watched = kind in _watched_kinds(plane, seen.process)
     if not isinstance(request, Create):
@@ -145,7 +156,7 @@ def controller_does_not_repeat_doomed_request(
     Examples are an invalid update or patch, an old resourceVersion, a write to a deleted object,
     and a create for a name that its own dependent holds. Outside causes are a fault, a lagging
     watch, another writer, admission control, a user's invalid template, and a name that a foreign
-    object holds. The Job of anomaly T22 is exempt.
+    object holds. The pod of anomaly C9 and the Job of T22 are exempt.
     """
     for seen in observed if rejections else ():
         request, is_real = seen.request, component_of(seen.process) in after.config.real_components

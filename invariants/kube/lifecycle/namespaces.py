@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.kube.lifecycle.namespaces_content import pod_has_long_grace_period
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER, SERVICE_ACCOUNT_CONTROLLER
@@ -35,7 +36,12 @@ BOOKKEEPING_KINDS = ("RangeAllocation", "IPAddress")
 """Kinds that the API server writes when it deletes a Service."""
 
 
-@eventually("kube", source="Kubernetes documentation: Namespaces", within=rounds_to_converge)
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Namespaces",
+    within=rounds_to_converge,
+    unless=pod_has_long_grace_period,
+)
 def namespace_deletion_completes(plane: ControlPlane) -> Iterator[str]:
     """A deleted namespace is eventually removed, unless it or an object in it has a finalizer.
 
@@ -50,9 +56,10 @@ def namespace_deletion_completes(plane: ControlPlane) -> Iterator[str]:
         inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
         others = [each for each in namespace.spec.finalizers if each != FINALIZER]
         if not others and not any(obj.metadata.finalizers for obj in inside):
-            yield (
+            yield about(
+                name,
                 f"namespace {name} is stuck in Terminating with "
-                f"{format_count(len(inside), 'object')}, although no finalizer blocks it"
+                f"{format_count(len(inside), 'object')}, although no finalizer blocks it",
             )
 
 

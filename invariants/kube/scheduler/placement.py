@@ -339,6 +339,8 @@ def pod_stays_pending_only_if_infeasible(plane: ControlPlane) -> Iterator[str]:
         nodes = plane.objects("Node")
         if len(filter_nodes_by_volumes(plane, pod, nodes)) < len(nodes):
             continue  # the solver does not model volumes
+        if not all("pods" in each.status.allocatable for each in nodes):
+            continue  # the solver supplies a default, and the scheduler does not
         has_topology = pod.spec.affinity or pod.spec.topology_spread_constraints
         if has_topology and not all(HOSTNAME_LABEL in each.metadata.labels for each in nodes):
             continue  # the solver takes a node's name for its missing label

@@ -1,5 +1,6 @@
 """Clusters in which the unmodified model once violated an invariant."""
 
+from pathlib import Path
 from random import Random
 
 import pytest
@@ -21,7 +22,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
 from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.scenarios.seed_corpus import read_scenarios
 
 
 def recovered(config, *script):
@@ -57,20 +58,10 @@ def test_a_template_that_names_a_node_which_rejects_its_pods():
 
 
 @pytest.mark.parametrize(
-    ("recipe", "script"),
-    [
-        (
-            {
-                "subject": "pod_affinity",
-                "nodes.zones": "ab",
-                "pods": 3,
-                "p3.rule": "spread host",
-                "vary.Node": "no hostname",
-            },
-            "delete_matching @0",
-        ),
-    ],
+    "scenario",
+    read_scenarios(Path(__file__).with_name("false_alarms.jsonl")),
+    ids=lambda scenario: scenario.recipe.get("subject"),
 )
-def test_a_generated_scenario(recipe, script):
+def test_a_generated_scenario(scenario):
     search = ScenarioSearch(Checker.of(KUBE, invariants_for(KUBE)), Random(0))
-    assert not search.play(Scenario(recipe, tuple(script.split("; ")))).run.findings
+    assert not search.play(scenario).run.findings
