@@ -67,8 +67,11 @@ FIRST_TIER_COST = 100_000
 TRUNK_SHARE = 0.85
 """The fraction of that cost up to which seeds are grown. Branches displace the others."""
 
-MAX_PIN_ATTEMPTS, MAX_MUTANT_ATTEMPTS = 100, 7
+MAX_PIN_ATTEMPTS, MAX_MUTANT_ATTEMPTS = 100, 16
 """The most seeds that are played with one catalogued bug, and with one mutant."""
+
+MAX_EARLY_SEEDS = 6
+"""A mutant that so many of the best quarter of the seeds reach is taken to be detected."""
 
 MARKS = (Sort.WRITTEN, Sort.PINNED, Sort.KILLS)
 
@@ -157,7 +160,7 @@ class Build:
         for mutant, omitted in omissions(self._goals):
             reaching = min(map(places.__getitem__, omitted), key=len)
             early = sum(place < len(ranked) // 4 for place in reaching)
-            if early < min(len(reaching), MAX_MUTANT_ATTEMPTS - 1) and mutant.id not in known:
+            if early < min(len(reaching), MAX_EARLY_SEEDS) and mutant.id not in known:
                 work[mutant.id] = early, mutant, reaching[:MAX_MUTANT_ATTEMPTS]
         print(f"  {len(work):,} mutants", flush=True)
         for name in self._own(sorted(work, key=lambda each: work[each][0])):

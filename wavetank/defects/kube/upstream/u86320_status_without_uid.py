@@ -39,8 +39,8 @@ DEFECT = Defect(
         SourceEdit(
             "wavetank.model.kubelet.kubelet",
             "report_rejected",
-            "UpdateStatus(pod)",
-            'UpdateStatus(evolve(pod, metadata=evolve(pod.metadata, uid="")))',
+            "UpdateStatus(told(pod))",
+            'UpdateStatus(evolve(told(pod), metadata=evolve(pod.metadata, uid="")))',
         ),
     ),
     is_benchmark=True,
