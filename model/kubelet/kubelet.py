@@ -35,7 +35,7 @@ from wavetank.model.kubelet.references import SYNC_SECONDS, follows, read_again
 from wavetank.model.kubelet.reporting import report, with_gates
 from wavetank.model.kubelet.resize import RETRY_SECONDS, after_resize
 from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
-from wavetank.model.kubelet.static_pods import mirrored, static_pod_of, told
+from wavetank.model.kubelet.static_pods import has_no_mirror, mirrored, static_pod_of, told
 from wavetank.model.kubelet.status import (
     EVICTED,
     failed,
@@ -267,7 +267,7 @@ def report_rejected(pod: Pod) -> Program[Ask, Any, None]:
     A failed write may still have been applied, so it is retried without running admission again.
     """
     key = key_of(pod)
-    response: Response = yield UpdateStatus(told(pod))
+    response: Response = Response() if has_no_mirror(pod) else (yield UpdateStatus(told(pod)))
     if response.ok:
         yield Note(Sandbox(key, pod.metadata.uid, state="stopped", evicted=pod.status.reason))
     else:

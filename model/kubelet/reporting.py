@@ -12,7 +12,7 @@ from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.asks import Ask, Look
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.static_pods import told
+from wavetank.model.kubelet.static_pods import has_no_mirror, told
 from wavetank.model.kubelet.status import reported_status
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.program import Program
@@ -27,6 +27,8 @@ def report(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Pod]:
     new = evolve(pod, status=reported_status(pod, sandbox))
     if new.status == pod.status:
         return pod
+    if has_no_mirror(pod):
+        return new
     if not gates_of(pod):
         yield UpdateStatus(told(new))
         return new

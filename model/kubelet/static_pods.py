@@ -14,7 +14,7 @@ from wavetank.model.api.meta import ObjectMeta, OwnerReference, is_deleting, key
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec, is_terminal
 from wavetank.model.api.selectors import Toleration
-from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.apiserver.requests import Create, Delete, Get, Response
 from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -24,6 +24,9 @@ from wavetank.model.sorts import Uid
 
 MIRROR = "kubernetes.io/config.mirror"
 """Mirror pod annotation that holds the static pod's UID."""
+
+NAME_TAKEN = "name taken"
+"""Its value, within one sync, if a pod of another node has the mirror pod's name."""
 
 FIRST_UID = 60_000
 """First numeric suffix of static pod UIDs, chosen so that their pod IPs are unique."""
@@ -76,7 +79,12 @@ def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
     if node is not None:
         owners = (OwnerReference(Node.kind, machine.name, node.metadata.uid, api_version="v1"),)
     metadata = evolve(pod.metadata, uid=Uid(""), owner_references=owners)
-    yield Create(evolve(pod, metadata=metadata))
+    created: Response = yield Create(evolve(pod, metadata=metadata))
+    if created.code == 409 and mirror is None:
+        holder: Response = yield Get(Pod.kind, key)
+        if holder.ok and holder.obj.spec.node_name != machine.name:
+            annotations = metadata.annotations.set(MIRROR, NAME_TAKEN)
+            return evolve(pod, metadata=evolve(pod.metadata, annotations=annotations))
     return pod
 
 
@@ -88,6 +96,11 @@ def _without_edits(mirror: PodSpec, static: PodSpec) -> PodSpec:
     return evolve(
         mirror, rest=mirror.rest.set(name, seconds) if seconds else mirror.rest.discard(name)
     )
+
+
+def has_no_mirror(pod: Pod) -> bool:
+    """Return whether the pod is static and cannot have a mirror, so its status is not written."""
+    return pod.metadata.annotations.get(MIRROR) == NAME_TAKEN
 
 
 def told(pod: Pod) -> Pod:

@@ -21,7 +21,7 @@ from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
 from wavetank.model.kubelet.probing import note_verdicts, until_probes_turn
 from wavetank.model.kubelet.reporting import gates_of, report, with_gates
 from wavetank.model.kubelet.starting import container_named, taken_on
-from wavetank.model.kubelet.static_pods import told
+from wavetank.model.kubelet.static_pods import has_no_mirror, told
 from wavetank.model.kubelet.status import at_its_end, has_done_its_work, last_status, still_runs
 from wavetank.model.machines.commands import Inspect, KillPod, Note, StopContainer, StopPod
 from wavetank.model.machines.container import ContainerRun
@@ -118,7 +118,7 @@ def wind_down(
     if isinstance(stopped, Reconciled):
         return stopped
     yield Note(at_its_end(stopped, now))
-    if not is_terminal(pod):  # a static pod reaches this on every sync
+    if not is_terminal(pod) and not has_no_mirror(pod):  # a static pod gets here on every sync
         yield UpdateStatus(told(evolve(pod, status=last_status(pod, stopped, now))))
     return None
 

@@ -72,6 +72,8 @@ def static_pod_runs_and_has_mirror_pod(plane: ControlPlane) -> Iterator[str]:
         sandbox = next((each for each in machine.pods.values() if each.key == key), None)
         if sandbox is None:
             yield f"static pod {key} is not running on node {node}"
+        elif mirror is not None and mirror.spec.node_name != node:
+            continue  # a pod that its kubelet cannot see has its name
         elif sandbox.evicted and not sandbox.containers:
             continue  # it was rejected, which other invariants check
         elif mirror is not None and is_deleting(mirror) and mirror.metadata.finalizers:

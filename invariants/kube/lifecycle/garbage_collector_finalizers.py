@@ -140,7 +140,8 @@ def orphaned_dependents(
         if watches(after, name, seen.kind) or watches(after, name, EVERYTHING)
     ]
     for obj in (each for name in collectors for each in delivered_objects(after, name)):
-        is_owned = any(owner.uid == seen.uid for owner in obj.metadata.owner_references)
+        references = obj.metadata.owner_references
+        is_owned = any((each.uid, each.name) == (seen.uid, metadata.name) for each in references)
         is_valid = is_owned and metadata.namespace in ("", obj.metadata.namespace)
         if is_valid and after.stored_object(obj.kind, key_of(obj)) == obj:
             uid = obj.metadata.uid

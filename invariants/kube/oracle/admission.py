@@ -45,6 +45,7 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
         _has_priority_class(plane, spec)
         and not lacks_image_reference(spec)
         and not _is_refused_by_its_node(plane, spec, namespace)
+        and not (spec.node_name and spec.rest.get("schedulingGates"))  # valid only in a template
         and limited is not None
         and not _may_be_denied_by_policy(plane)
         and not is_rejected_in(plane, spec, namespace)

@@ -30,7 +30,7 @@ from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time, parse_time
-from wavetank.model.apiserver.requests import Create, Delete, Get, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Delete, Get, Response, UpdateStatus
 from wavetank.model.client.observed import ReconcileRan
 
 DAY = 60 * LOOKBACK_MINUTES
@@ -42,6 +42,10 @@ def _finished_sync_and_cron_job(syncs: Syncs, seen: ReconcileRan) -> Iterator[tu
     cron = None if sync is None else sync.view.get(CronJob, sync.key)
     if sync is not None and cron is not None:
         yield sync, cron
+
+
+def _is_final_error(response: Response) -> bool:
+    return not response.ok and response.reason != "AlreadyExists"
 
 
 def _was_interrupted(sync: Sync, cron: CronJob) -> bool:
@@ -179,8 +183,8 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
         for request, _ in sync.calls_of(Create):
             if cron.spec.concurrency_policy == "Replace":
                 expected = []
-            if _was_interrupted(sync, cron) and sync.calls[-2][1].code == 404:
-                continue  # the existing Job was not found (anomaly T22)
+            if _was_interrupted(sync, cron) and _is_final_error(sync.calls[-2][1]):
+                continue  # the Job was not created, or the existing one not found (anomaly T22)
             answers = (response.obj for _, response in reversed(sync.calls) if response.ok)
             job = next((each for each in answers if isinstance(each, Job)), None)
             if job is None or key_of(job) != key_of(request.obj):

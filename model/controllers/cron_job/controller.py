@@ -91,9 +91,8 @@ def reconcile(view: View, key: str) -> Reconciling:
         if not view.flag(CRON_JOB_LOOKUP):  # the template's empty namespace (anomaly T22)
             job = evolve(job, metadata=evolve(job.metadata, namespace=""))
         created = yield Get(Job.kind, key_of(job))
-        if created.code == 404:
-            yield from _say(view, cron, status, None, "")
     if not created.ok:
+        yield from _say(view, cron, status, None, "")  # ``sync`` writes it despite the error
         return again_after(created)
     owner = controller_of(created.obj)
     if owner is None or owner.uid != cron.metadata.uid:
