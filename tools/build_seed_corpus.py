@@ -33,7 +33,7 @@ from zlib import crc32
 from attrs import evolve
 from conformance_seeds import conformance_scenarios
 from seed_features import SORT_MASK, Recorder, Sort, feature
-from seed_growth import Grower
+from seed_growth import Grower, without_unused_edits
 from seed_mutants import omissions
 from seed_ranking import Entry, best_within, rank, times_reached
 
@@ -61,11 +61,11 @@ T = TypeVar("T")
 
 STAGES = ("measure", "convert", "search", "pin", "mutate", "grow", "check", "write")
 
-FIRST_TIER_COST = 100_000
+FIRST_TIER_COST = 68_000
 """The small steps that a default hunt has time for."""
 
-TRUNK_SHARE = 0.85
-"""The fraction of that cost up to which seeds are grown. Branches displace the others."""
+GROWN_FACTOR = 1.4
+"""The multiple of that cost up to which seeds get variations and branches."""
 
 MAX_PIN_ATTEMPTS, MAX_MUTANT_ATTEMPTS = 100, 16
 """The most seeds that are played with one catalogued bug, and with one mutant."""
@@ -170,7 +170,7 @@ class Build:
                 self.journal.put("mutate", name, seed and seed.id)
 
     def grow(self) -> None:
-        hosts, price = best_within(self._plain(), TRUNK_SHARE * self.options.cost)
+        hosts, price = best_within(self._plain(), GROWN_FACTOR * self.options.cost)
         grown, by_seed = self.journal["grow"], {each.seed: each for each in hosts}
         with self._grower(len(grown)) as grower:
             grower.times = times_reached(e for h in hosts for e in grown.get(h.seed.id, [h]))
@@ -249,7 +249,7 @@ class Build:
         grown, holds, entries = self.journal["grow"], self.journal["check"], []
         for plain in self._plain():
             trunk, *branches = grown.get(plain.seed.id, [plain])
-            seed = evolve(plain.seed, vary=trunk.seed.vary)
+            seed = evolve(plain.seed, vary=without_unused_edits(trunk.seed.vary, branches))
             whole = evolve(seed, branches=tuple(each.branch for each in branches))
             verdict, *verdicts = (holds.get(each.id, True) for each in whole.expanded())
             if trunk is plain or not verdict:
@@ -263,17 +263,21 @@ class Build:
     def _tiers(self) -> tuple[list[Scenario], list[Scenario]]:
         """Rank the seeds. The second tier has those that are written, or add a condition."""
         first: dict[Scenario, list[Entry]] = {}
-        second, reached, cost = [], set[int](), 0
+        second: dict[Scenario, list[Entry]] = {}
+        reached, cost = set[int](), 0
         for entry, _ in rank(self._grown()):
             new = {e for e in set(entry.features) - reached if e & SORT_MASK <= Sort.SUPPORT}
             if (cost := cost + entry.cost) <= self.options.cost:
                 first.setdefault(entry.seed, []).append(entry)
             elif not entry.branch and (entry.seed.is_written or new):
-                second.append(evolve(entry.seed, steps=entry.steps))
+                second[entry.seed] = [entry]
+            elif entry.seed in second and cost <= GROWN_FACTOR * self.options.cost:
+                second[entry.seed].append(entry)
             else:
                 continue
             reached.update(entry.features)
-        return [each.seed for each, _ in rank([*map(_joined, first.values())])], second
+        ranked = [each.seed for each, _ in rank([*map(_joined, first.values())])]
+        return ranked, [_joined(family).seed for family in second.values()]
 
     @cached_property
     def _checked(self) -> ScenarioSearch:

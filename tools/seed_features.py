@@ -58,7 +58,7 @@ WEIGHTS = {
     Sort.SINGLE: (0.02,),
     Sort.MULTIPLE: (0.001,),
     Sort.WRITTEN: (1.2,),
-    Sort.PINNED: (30,),
+    Sort.PINNED: (50,),
     Sort.KILLS: (4,),
     Sort.VARIATION: (0.7, 0.25, 0.1),
 }

@@ -192,6 +192,17 @@ class Grower:
         return Entry(seed, array("q", features_of(outcome)), cost, len(actions), branch)
 
 
+def without_unused_edits(vary: Recipe, branches: Iterable[Entry]) -> Recipe:
+    """Remove the edits that no branch needs, because they slow down the building of a cluster."""
+    commands = {command for each in branches if each.branch for command in each.branch[1]}
+
+    def is_needed(name: str) -> bool:
+        numbered = "patch_object @" if str(vary[name]).startswith("patch.") else "apply @"
+        return any(e == f"edit {name[4:]}" or e.startswith((numbered, "walk")) for e in commands)
+
+    return {name: value for name, value in vary.items() if is_feature(name) or is_needed(name)}
+
+
 def _part(names: list[str], number: int) -> list[str]:
     """Return one third of the names. Neighbouring choices are about the same object."""
     return names[len(names) * number // 3 : len(names) * (number + 1) // 3]
