@@ -90,7 +90,8 @@ def structs_in(data: Any, struct: str) -> Iterator[tuple[str, Manifest]]:
             fields = openapi.struct(struct)
             for key, value in each.items():
                 if value is not None and key in fields and "/" in fields[key].type:
-                    yield from structs_in(value, fields[key].type.removeprefix("[]"))
+                    items = list(value.values()) if fields[key].type.startswith("{}") else value
+                    yield from structs_in(items, fields[key].type.lstrip("[]{}"))
 
 
 def boundary_names(manifest: Manifest) -> Iterator[str]:
