@@ -50,6 +50,14 @@ def lacks_definition(owner: OwnerReference, objects: Iterable[Any]) -> bool:
 def is_watched(owner: OwnerReference, kinds: Container[str]) -> bool:
     """Return whether the owner's kind is among these. A custom kind is written ``Kind.group``."""
     group = owner.api_version.rpartition("/")[0]
+    row = KINDS.get(owner.kind)
+    if (
+        row
+        and group
+        and group == row.group
+        and owner.api_version not in (row.api_version, *row.served)
+    ):
+        return False  # no server has that version
     return f"{owner.kind}.{group}" in kinds or (owner.kind in kinds and not is_custom(owner))
 
 

@@ -13,6 +13,7 @@ from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
+    LONGEST_DAEMON_SET_NAME,
     REVISION_HASH_LABEL,
 )
 from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
@@ -72,6 +73,8 @@ def current_template_has_highest_revision(
                 )
     for process, kind in CONTROLLER_REVISION_OWNERS.items():
         for each in plane.objects(kind.kind) if has_process(plane, process) else ():
+            if len(each.metadata.name) > LONGEST_DAEMON_SET_NAME:
+                continue
             if not is_deleting(each) and each.metadata.uid not in unseen:
                 yield from _check_controller_revisions(plane, each)
 

@@ -97,7 +97,7 @@ def _find_template_differences(sync: Sync, pod: Pod, template: PodTemplate) -> I
     if sorted(each["name"] for each in pod.spec.rest.get("volumes") or ()) != sorted(claimed + own):
         yield "volumes"
     added = {k: v for k, v in pod.spec.rest.items() if k in ("hostname", "subdomain", "volumes")}
-    if pod.spec != evolve(template.spec, rest=rest.update(added)):
+    if pod.spec != evolve(template.spec, rest=rest.discard("subdomain").update(added)):
         yield "spec"
 
 

@@ -97,4 +97,6 @@ def new_pod(owner: StatefulSet, template: PodTemplate, revision: str, ordinal: i
     volumes = volumes_for(owner, ordinal, template.spec.rest)
     if volumes:
         fields["volumes"] = volumes
-    return Pod(metadata, evolve(template.spec, rest=template.spec.rest.update(fields)))
+    return Pod(
+        metadata, evolve(template.spec, rest=template.spec.rest.discard("subdomain").update(fields))
+    )
