@@ -185,7 +185,6 @@ _SPEC_DEFAULTS: Mapping[str, tuple[str, Mapping[str, Json]]] = {
 _REQUIRED: Mapping[str, tuple[str, ...]] = {
     CSIStorageCapacity.kind: ("storageClassName",),
     VolumeAttachment.kind: ("spec.attacher", "spec.source", "spec.nodeName"),
-    "ResourceSlice": ("spec.driver", "spec.nodeName", "spec.pool.name"),
     VolumeAttributesClass.kind: ("driverName", "parameters"),
     ServiceCIDR.kind: ("spec.cidrs",),
     CertificateSigningRequest.kind: ("spec.request", "spec.signerName", "spec.usages"),

@@ -41,6 +41,15 @@ def test_a_branch_recovers_only_if_it_has_not_converged():
     assert runs[2].calm is None
 
 
+def test_a_users_liveness_invariant_must_last_in_a_branch_too():
+    def is_early(plane):
+        yield from ["too late"] if plane.clock and not plane.objects("Pod") else ()
+
+    invariant = Invariant("early", "kube", Kind.EVENTUALLY, "", is_early, "", within=2, lasting=2)
+    search = ScenarioSearch(Checker.of(KUBE, [invariant]), Random(0))
+    assert [bool(search.play(e).run.findings) for e in SEED.expanded()] == [False, True, False]
+
+
 def test_a_rebuild_does_not_change_a_seeds_id():
     assert Scenario.from_json(SEED.to_json()).branches == SEED.branches
     assert evolve(SEED, steps=1, vary={}, branches=()).id == SEED.id != evolve(SEED, script=()).id

@@ -90,7 +90,12 @@ class _Position:
 
 
 def _has_converged(run: Run[ControlPlane]) -> bool:
-    return not any(each.missing for each in run.checker.reached(run.world, run.readings))
+    """Return whether all liveness invariants hold now. A user's must also be seen to last."""
+    statuses = run.checker.reached(run.world, run.readings)
+    return not any(
+        each.missing or (each.invariant.lasting and is_user_declared(each.invariant))
+        for each in statuses
+    )
 
 
 class ScenarioSearch:
@@ -237,7 +242,7 @@ class ScenarioSearch:
     ) -> Outcome:
         """From a position, play new phrases and then ``rest``, and run the recovery phase.
 
-        A branch skips that phase if all liveness invariants already hold.
+        A branch skips that phase if it has already converged.
         """
         player = position.player.fork()
         if grow is not None:

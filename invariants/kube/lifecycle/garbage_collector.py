@@ -43,13 +43,15 @@ from wavetank.model.world import Action
 def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> Any:
     """Return the owner if it exists in the object's namespace or is cluster-scoped, else None.
 
-    A reference with the right UID and another kind or name is dangling (``isDangling``).
+    A reference with the right UID and another kind or name is dangling (``isDangling``), unless
+    corrupt storage may have changed it.
     """
     namespaces = ("", obj.metadata.namespace)
     for each in all_objects(plane):
         if each.metadata.uid == owner.uid and each.metadata.namespace in namespaces:
             names = each.kind.partition(".")[0], each.metadata.name
-            return each if names == (owner.kind, owner.name) else None
+            is_named = names == (owner.kind, owner.name)
+            return each if is_named or was_fault_injected(plane, "flip bit") else None
     return None
 
 
@@ -145,9 +147,6 @@ def _live_owners(
             continue
         for reference in seen.before.metadata.owner_references:
             owner = _find_owner(before, seen.before, reference)
-            is_misnamed = owner is not None and owner.metadata.name != reference.name
-            if is_misnamed and not was_fault_injected(before, "flip bit"):
-                continue  # a client has written a reference to an owner that does not exist
             waits = owner is not None and FOREGROUND_FINALIZER in owner.metadata.finalizers
             if owner is not None and not (waits and is_deleting(owner)):
                 is_new = seen.request.resource_version is None and any(
