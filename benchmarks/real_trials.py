@@ -4,6 +4,9 @@
     real_trials.py DIR new FIRST COUNT [PATTERN]      new trials, each from its own random seed
     real_trials.py DIR story NAME...                  print what happens in `seed:17` or `new:4001`
 
+`seeds` plays each seed in its varied cluster (`seed:17:0`). `--form` selects its plain cluster
+(`seed:17`) or its branches (`seed:17:1` and up) instead.
+
 Each alarm is one line of JSON. Its `trial` is a NAME that stays valid when the corpus changes. The
 last line has the number of runs, and their rate for each minute of CPU time, with the programs'.
 """
@@ -33,16 +36,24 @@ KUBE = model_named("kube")
 
 
 def trial_named(name: str) -> Trial | None:
-    """Return the trial `seed:NUMBER`, `seed:ID` or `new:SEED[:SUBJECT]`, or one given as JSON."""
+    """Return the trial `seed:NUMBER_OR_ID[:FORM]` or `new:SEED[:SUBJECT]`, or one in JSON."""
     if name.startswith("{"):
         return Trial.from_json(name)
-    source, number, *subjects = name.split(":")
+    source, number, *rest = name.split(":")
     if source == "seed":
-        return trial_of(
-            KUBE, real_seeds()[int(number)] if number.isdecimal() else seed_with_id(number)
-        )
-    parents = [each for each in real_seeds() if subject_of(each) in subjects]
+        seed = real_seeds()[int(number)] if number.isdecimal() else seed_with_id(number)
+        return trial_of(KUBE, [*seed.expanded()][int(rest[0])] if rest else seed)
+    parents = [each for each in real_seeds() if subject_of(each) in rest]
     return new_trial(KUBE, Random(int(number)), parents or shipped_seeds())
+
+
+def seed_names(form: str) -> Iterator[str]:
+    """Yield the names of the corpus's trials in one form."""
+    for number, seed in enumerate(real_seeds()):
+        if form == "branches":
+            yield from (f"seed:{number}:{at + 1}" for at in range(len(seed.branches)))
+        else:
+            yield f"seed:{number}:0" if form == "varied" else f"seed:{number}"
 
 
 def story(run: RealRun) -> Iterator[str]:
@@ -73,12 +84,13 @@ def main() -> None:
     parser.add_argument("folder")
     parser.add_argument("mode", choices=("seeds", "new", "story"))
     parser.add_argument("words", nargs="*")
+    parser.add_argument("--form", choices=("varied", "plain", "branches"), default="varied")
     parser.add_argument("--part", default="0/1")
     parser.add_argument("--stories", type=Path, help="folder for the story of each alarm")
     options = parser.parse_args()
     release, checker, words = find_release(options.folder), real_checker(KUBE), options.words
     if options.mode == "seeds":
-        names = [f"seed:{number}" for number in range(len(real_seeds()))]
+        names = list(seed_names(options.form))
     elif options.mode == "new":
         first, count, *words = words
         subject = "".join(f":{each}" for each in words if each in REAL_SUBJECTS)

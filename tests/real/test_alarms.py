@@ -10,7 +10,7 @@ pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.real.invariants import real_checker
 from wavetank.real.releases import find_release
-from wavetank.real.trials import Trial, play, trial_of
+from wavetank.real.trials import Trial, play, seeds_by_subject, trial_of
 
 CORRECT = {
     "a CronJob starts no Job in a terminating namespace": (
@@ -64,6 +64,12 @@ def test_a_seed_starts_on_the_second_only_if_it_says_so():
     kube = model_named("kube")
     assert trial_of(kube, Scenario.from_json(seed.to_json())).phase == 0
     assert trial_of(kube, Scenario(seed.recipe, seed.script)).phase > 0
+
+
+def test_a_hunt_plays_each_seed_with_and_without_its_variations():
+    forms = {form.id for seed in real_seeds() for form in (seed, seed.varied())}
+    assert {each.id for each in seeds_by_subject()} == forms
+    assert len(forms) > len(real_seeds())
 
 
 @pytest.mark.slow

@@ -80,6 +80,15 @@ def test_the_real_binder_gets_no_volume_that_an_in_tree_plugin_would_reclaim():
     assert not in_tree_storage([volume(csi={}, persistentVolumeReclaimPolicy="Delete")])
 
 
+def test_the_binder_stays_simulated_if_a_patch_could_reclaim_an_in_tree_volume():
+    def obstacle(**choices):
+        config = build_cluster({"subject": "claim_binding", "storage.volumes": 1, **choices}).config
+        return obstacle_to(BINDER, model_named("kube").start(config))
+
+    assert not obstacle()
+    assert "a patch may" in obstacle(**{"vary.PersistentVolume": "host path"})
+
+
 def test_spelling_out_the_default_volume_mode_is_no_change():
     assert not list(volume_change(volume(volumeMode="Filesystem"), volume()))
     assert list(volume_change(volume(volumeMode="Block"), volume()))

@@ -54,7 +54,7 @@ def replaceable_components(model: Model[Any], config: KubeConfig) -> tuple[str, 
 def obstacle_to(component: str, plane: ControlPlane) -> str:
     """Return what in a cluster keeps a component from being real although it has a program."""
     if component == BINDER:
-        return in_tree_storage((*plane.config.objects, *plane.config.edits))
+        return in_tree_storage((*plane.config.objects, *plane.config.edits), plane.config.patches)
     if component not in SCHEDULERS or component not in plane.processes:
         return ""
     objects = (*plane.config.objects, *plane.config.edits)

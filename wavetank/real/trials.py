@@ -211,6 +211,7 @@ def new_trial_in(
 def seeds_by_subject(*components: str) -> tuple[Scenario, ...]:
     """Return the seed corpus so that the subjects take turns, each with its best seeds first.
 
+    The varied forms follow the plain ones, which an old release may need: it lacks some features.
     With ``components``, return only the seeds that are about one of them.
     """
     ranks: Counter[str] = Counter()
@@ -220,7 +221,8 @@ def seeds_by_subject(*components: str) -> tuple[Scenario, ...]:
         return ranks[subject_of(seed)]
 
     chosen = (e for e in real_seeds() if not components or {*components} & {*_components_about(e)})
-    return tuple(sorted(chosen, key=rank))
+    plain = sorted(chosen, key=rank)
+    return (*plain, *(each.varied() for each in plain if each.vary))
 
 
 def play(trial: Trial, checker: Checker[ControlPlane], release: Release, until: int = 0) -> RealRun:

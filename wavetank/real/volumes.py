@@ -12,26 +12,31 @@ from typing import Any
 from wavetank.model.api.claims import BY_HAND
 from wavetank.model.api.storage import PersistentVolume, StorageClass
 from wavetank.model.api.wire import Json, freeze, thaw
+from wavetank.model.cluster.edits import ObjectPatch
 
 _DRIVER = "volumes.wavetank.dev"
 _UNIQUE_NAME_PREFIX = f"kubernetes.io/csi/{_DRIVER}^"
+_POLICY = "persistentVolumeReclaimPolicy"
 _MANAGED = "volumes.kubernetes.io/controller-managed-attach-detach"
 
 
-def in_tree_storage(objects: Iterable[Any]) -> str:
+def in_tree_storage(objects: Iterable[Any], patches: Iterable[ObjectPatch] = ()) -> str:
     """Describe an object for which the real binder would run an in-tree plugin, or return "".
 
     Those plugins act outside the cluster: the one for hostPath deletes a folder of this machine.
     """
+    may_change = any(_POLICY in str(each.body) for each in patches)
     for each in objects:
         if isinstance(each, StorageClass):
             is_in_tree = each.provisioner.startswith("kubernetes.io/")
             if is_in_tree and each.provisioner != BY_HAND:
                 return f"StorageClass {each.metadata.name} has an in-tree provisioner"
         elif isinstance(each, PersistentVolume):
-            policy = each.spec.rest.get("persistentVolumeReclaimPolicy")
+            policy = each.spec.rest.get(_POLICY)
             if policy in ("Delete", "Recycle") and "csi" not in each.spec.rest:
                 return f"in-tree PersistentVolume {each.metadata.name} has the policy {policy}"
+            if may_change and "csi" not in each.spec.rest:
+                return f"a patch may get in-tree PersistentVolume {each.metadata.name} reclaimed"
     return ""
 
 

@@ -64,9 +64,15 @@ class Scenario:
         text = json.dumps([self.recipe, self.script], sort_keys=True)
         return f"s{blake2b(text.encode(), digest_size=5).hexdigest()}"
 
+    def varied(self) -> Scenario:
+        """Return the script in the cluster that has the further choices."""
+        if not self.vary:
+            return self
+        return Scenario({**self.recipe, **self.vary}, self.script, on_the_second=self.on_the_second)
+
     def expanded(self) -> Iterator[Scenario]:
         """Yield what a hunt plays for a seed: its script in the varied cluster, and each branch."""
-        trunk = Scenario({**self.recipe, **self.vary}, self.script) if self.vary else self
+        trunk = self.varied()
         yield trunk
         for at, commands in self.branches:
             yield Scenario(trunk.recipe, (*self.script[:at], *commands), trunk=trunk)
