@@ -79,8 +79,14 @@ def _sources() -> Iterator[str]:
 
 
 def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
-    """Validate a PersistentVolume update: source, volumeMode and a set nodeAffinity are fixed."""
-    if any(old.spec.rest.get(field) != new.spec.rest.get(field) for field in _sources()):
+    """Validate a PersistentVolume update: source, volumeMode and a set nodeAffinity are fixed.
+
+    A CSI volume may still get its first controllerExpandSecretRef.
+    """
+    allowed, csi, name = old.spec.rest, within(old.spec.rest, "csi"), "controllerExpandSecretRef"
+    if csi and not csi.get(name) and (secret := within(new.spec.rest, "csi", name)):
+        allowed = allowed.set("csi", csi.set(name, secret))
+    if any(allowed.get(field) != new.spec.rest.get(field) for field in _sources()):
         what = "spec.persistentvolumesource is immutable after creation"
         yield Cause("spec.persistentvolumesource", FORBIDDEN, what)
     if len({each.spec.rest.get("volumeMode", "Filesystem") for each in (old, new)}) > 1:

@@ -108,7 +108,17 @@ VALIDATED: Mapping[str, FieldRules] = {
     "IngressClass": {"spec": _immutable("controller")},
     "ConfigMap": dict.fromkeys(("immutable", "data", "binaryData"), _UNLESS_MUTABLE),
     "Secret": {"type": IMMUTABLE, "immutable": _UNLESS_MUTABLE, "data": _UNLESS_MUTABLE},
-    "PersistentVolume": {"spec": _immutable("volumeMode csi hostPath local nfs")},
+    "PersistentVolume": {
+        "spec": {
+            **_immutable("volumeMode hostPath local nfs"),
+            "csi": {
+                **_immutable("driver volumeHandle readOnly fsType volumeAttributes"),
+                **_immutable("controllerPublishSecretRef nodeStageSecretRef"),
+                **_immutable("nodePublishSecretRef nodeExpandSecretRef"),
+                "controllerExpandSecretRef": SET_ONCE,
+            },
+        }
+    },
     "PersistentVolumeClaim": {
         "spec": {
             **_immutable("accessModes selector volumeMode dataSource dataSourceRef"),

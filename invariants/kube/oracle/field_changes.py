@@ -9,10 +9,12 @@ from typing import Any
 from attrs import has
 
 from wavetank.model.api.codec import encode, layout
+from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.values import frozen
 
 _UNSET: tuple[Any, ...] = (None, "", (), [], {})
+_QUANTITIES = ("requests", "limits", "overhead", "sizeLimit", "divisor")
 
 
 @frozen
@@ -38,13 +40,26 @@ FieldRules = Mapping[str, "FieldRule | FieldRules"]
 def plain(value: Any) -> Any:
     """Return a value as JSON data without empty fields, which mean the same as absent ones."""
     if isinstance(value, Mapping):
-        items = ((key, plain(each)) for key, each in value.items())
+        items = (
+            (key, plain(_amounts(each) if key in _QUANTITIES else each))
+            for key, each in value.items()
+        )
         return {key: each for key, each in items if each is not None} or None
     if isinstance(value, tuple | list):
         return [plain(each) for each in value] or None
     if has(type(value)) and hasattr(value, "rest"):
         return plain(encode(value))
     return None if value in _UNSET else value
+
+
+def _amounts(value: Any) -> Any:
+    """Return quantities as numbers, because validation takes ``1Ki`` and ``1024`` for equal."""
+    if isinstance(value, Mapping):
+        return {key: _amounts(each) for key, each in value.items()}
+    try:
+        return parse_quantity(value, 10**9) if isinstance(value, str) else value
+    except NotAQuantity:
+        return value
 
 
 @cache

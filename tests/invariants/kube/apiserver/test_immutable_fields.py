@@ -30,6 +30,7 @@ from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.codec import decode
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.schema import openapi
+from wavetank.model.api.storage_validation import volume_change
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
@@ -40,6 +41,17 @@ GATED = {"schedulingGates": [{"name": "a"}]}
 
 def container(**fields):
     return {"containers": [{"name": "a", "image": "a:1", **fields}]}
+
+
+def csi(**fields):
+    return {"csi": {"driver": "a", "volumeHandle": "a", **fields}}
+
+
+def scratch(size):
+    return {"volumes": [{"name": "a", "emptyDir": {"sizeLimit": size}}]}
+
+
+EXPANDABLE = csi(controllerExpandSecretRef={"name": "a", "namespace": "a"})
 
 
 @pytest.mark.parametrize(
@@ -53,6 +65,9 @@ def container(**fields):
         ("Job", {"completions": 1}, {"completions": 1, "parallelism": 2}, {"completions": 2}),
         ("Node", {"providerID": "a"}, {"providerID": "a", "podCIDRs": ["10.0.0.0/8"]}, {}),
         ("PersistentVolumeClaim", {}, {"volumeName": "a"}, {"accessModes": ["ReadOnlyMany"]}),
+        ("Pod", scratch("1Ki"), scratch("1024"), scratch("1k")),
+        ("PersistentVolume", csi(), EXPANDABLE, csi(volumeHandle="b")),
+        ("PersistentVolume", EXPANDABLE, EXPANDABLE, csi()),
         ("Service", {"healthCheckNodePort": 1}, {}, {"healthCheckNodePort": 2}),
         ("ResourceQuota", {"scopes": ["a", "b"]}, {"scopes": ["b", "a"]}, {"scopes": ["a"]}),
         ("ResourceSlice", {"pool": {}}, {"pool": {"generation": 2}}, {"pool": {"name": "b"}}),
@@ -65,6 +80,13 @@ def test_spec_changes(kind, old, allowed, forbidden):
     )
     assert not updated(immutable_fields_never_change, was, good)
     assert len(updated(immutable_fields_never_change, was, bad)) == 1
+
+
+def test_the_api_server_lets_a_volume_get_its_first_expansion_secret():
+    cls = kind_named("PersistentVolume").cls
+    old, new = (decode(cls, {"metadata": {}, "spec": spec}) for spec in (csi(), EXPANDABLE))
+    assert not list(volume_change(old, new))
+    assert list(volume_change(new, old))
 
 
 def test_a_dropped_qos_class():
