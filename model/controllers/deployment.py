@@ -110,7 +110,7 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     sizes: dict[str, int] | None
     if is_scaling(deployment, rollout):
         # With no earlier size to compare with, a share is unchanged (``getReplicaSetFraction``).
-        counted = deployment.status.replicas or strategy.most
+        counted = deployment.status.replicas or None
         sizes = scale(strategy, rollout, rolling=not recreates, status_replicas=counted)
     elif recreates:
         sizes = recreate_step(view, strategy, rollout, owned, new)

@@ -56,8 +56,11 @@ class Strategy:
 
     @property
     def most(self) -> int:
-        """The maximum number of pods, excluding terminating ones."""
-        return self.replicas + self.max_surge
+        """The maximum number of pods, excluding terminating ones.
+
+        If the sum overflows, it is negative, and no new ReplicaSet grows (``NewRSNewReplicas``).
+        """
+        return _int32(self.replicas + self.max_surge)
 
     @property
     def least_available(self) -> int:
@@ -201,14 +204,14 @@ def is_saturated(strategy: Strategy, new: ReplicaSetSize | None) -> bool:
 
 
 def scale(
-    strategy: Strategy, rollout: Rollout, *, rolling: bool = True, status_replicas: int = 0
+    strategy: Strategy, rollout: Rollout, *, rolling: bool = True, status_replicas: int | None = 0
 ) -> dict[str, int]:
     """Return the new sizes, by name, after ``spec.replicas`` changed or while paused.
 
     A single active ReplicaSet takes the whole change. During a rolling update, the active
     ReplicaSets share it in proportion to their sizes, and all appear in the result even if
     unchanged. ``status_replicas`` is the Deployment's ``status.replicas``, the fallback for a
-    ReplicaSet without the ``max-replicas`` annotation.
+    ReplicaSet without the ``max-replicas`` annotation. With None, such a ReplicaSet gets no share.
     """
     only = find_active_or_latest(rollout)
     if only is not None:
@@ -219,11 +222,11 @@ def scale(
 
 
 def _scale_proportionally(
-    strategy: Strategy, rollout: Rollout, status_replicas: int
+    strategy: Strategy, rollout: Rollout, status_replicas: int | None
 ) -> dict[str, int]:
     active = _active(rollout.everything)
     allowed = strategy.most if strategy.replicas > 0 else 0
-    to_add = allowed - _total(active)
+    to_add = _int32(allowed - _total(active))
     if not active:
         return {}
     # Largest first. On a tie, scale up the newer first and scale down the older first.
@@ -241,7 +244,7 @@ def _scale_proportionally(
 
 
 def proportion(
-    strategy: Strategy, rs: ReplicaSetSize, to_add: int, added: int, status_replicas: int
+    strategy: Strategy, rs: ReplicaSetSize, to_add: int, added: int, status_replicas: int | None
 ) -> int:
     """Return the share of ``to_add`` for ``rs``, given that ``added`` are already assigned."""
     if to_add == added:
@@ -251,16 +254,19 @@ def proportion(
     return min(share, remaining) if to_add > 0 else max(share, remaining)
 
 
-def _fraction(strategy: Strategy, rs: ReplicaSetSize, status_replicas: int) -> int:
+def _fraction(strategy: Strategy, rs: ReplicaSetSize, status_replicas: int | None) -> int:
     """Return the change in size that keeps ``rs`` at the same share of the allowed total."""
     if strategy.replicas == 0:
         return -rs.replicas
     measure = status_replicas if rs.max_replicas is None else rs.max_replicas
+    if measure is None:
+        return 0
     if measure == 0:
         # Older releases divide by zero: infinity converts to the smallest int32 (on amd64).
         return _int32(-(2**31) - rs.replicas)
-    # Round half up, in integers: floor(x / m + 1/2).
-    return (2 * rs.replicas * strategy.most + measure) // (2 * measure) - rs.replicas
+    product = _int32(rs.replicas * strategy.most)
+    size = (2 * abs(product) + measure) // (2 * measure)  # a half rounds away from zero
+    return _int32((size if product > 0 else -size) - rs.replicas)
 
 
 def _int32(number: int) -> int:

@@ -23,6 +23,7 @@ from wavetank.invariants.kube.oracle.ownership import (
 from wavetank.invariants.kube.oracle.pod_health import can_be_ready, stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready
 from wavetank.invariants.kube.oracle.rollouts import (
+    computed_max_replicas,
     has_current_template,
     is_scaling_forever,
     owned_replica_sets,
@@ -55,7 +56,8 @@ def deployment_rollout_completes(
 
     A rolling update creates the new ReplicaSet even if the pods cannot become ready, unless a quota
     on ReplicaSets is used up. A finalizer on a ReplicaSet or pod can stall a rollout, and so can an
-    adopted pod of another template that never becomes ready, and anomaly B20.
+    adopted pod of another template that never becomes ready, and anomaly B20. If replicas +
+    maxSurge overflows 32 bits, Kubernetes never scales the new ReplicaSet up.
     """
     for deployment in plane.objects("Deployment"):
         if (
@@ -70,6 +72,8 @@ def deployment_rollout_completes(
         if is_scaling_forever(deployment, owned):
             continue
         new = [rs for rs in owned if has_current_template(rs, deployment)]
+        if new and computed_max_replicas(deployment) < 0:
+            continue
         is_begun = new or deployment.spec.strategy.type == "Recreate"
         if is_begun and not can_be_ready(plane, deployment):
             continue

@@ -56,6 +56,16 @@ def rollout_bounds(deployment: Deployment) -> RolloutBounds:
     return RolloutBounds(max(0, spec.replicas - missing), spec.replicas + surge)
 
 
+def as_int32(number: int) -> int:
+    """Return what is left of a number in a signed 32-bit integer."""
+    return (number & 0x7FFF_FFFF) - (number & 0x8000_0000)
+
+
+def computed_max_replicas(deployment: Deployment) -> int:
+    """Return replicas + maxSurge as the controller computes it: negative if the sum overflows."""
+    return as_int32(rollout_bounds(deployment).most)
+
+
 def is_owned(obj: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the Deployment controls the ReplicaSet, comparing by UID."""
     owner = controller_of(obj)

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from fractions import Fraction
-from math import floor
 from typing import Any
 
 from wavetank.invariants.invariant import history
@@ -20,6 +19,8 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.rollouts import (
     DESIRED_REPLICAS_ANNOTATION,
     TEMPLATE_HASH_LABEL,
+    as_int32,
+    computed_max_replicas,
     has_current_template,
     is_fully_rolled_out,
     is_scaling_forever,
@@ -71,7 +72,7 @@ def _current_revision(sync: DeploymentSync) -> int:
 
 
 def _sizes_after_scaling(sync: DeploymentSync, sizes: Sizes) -> Sizes:
-    """Return the sizes for a paused or resized Deployment."""
+    """Return the sizes for a paused or resized Deployment, in the controller's 32-bit numbers."""
     wanted, new = sync.owner.spec.replicas, sync.new
     active = [rs for rs in sync.sets if rs.spec.replicas]
     if len(active) < 2:
@@ -85,24 +86,26 @@ def _sizes_after_scaling(sync: DeploymentSync, sizes: Sizes) -> Sizes:
         return sizes
     if not wanted:
         return dict.fromkeys(sizes, 0)
-    most = rollout_bounds(sync.owner).most
-    left = most - sum(sizes.values())
+    most = computed_max_replicas(sync.owner)
+    left = as_int32(most - sum(sizes.values()))
     limit = min if left > 0 else max
     order = sorted(active[::-1] if left > 0 else active, key=lambda rs: -rs.spec.replicas)
     result = dict(sizes)
     for rs in order:
-        whole = annotated_number(rs, MAX_REPLICAS_ANNOTATION) or sync.owner.status.replicas or most
+        whole = annotated_number(rs, MAX_REPLICAS_ANNOTATION) or sync.owner.status.replicas
         size = rs.spec.replicas
-        change = left and limit(left, floor(Fraction(size * most, whole) + Fraction(1, 2)) - size)
-        result[rs.metadata.name] += change
-        left -= change
+        share = Fraction(as_int32(size * most), whole) if whole else size
+        rounded = int(share + Fraction(1 if share > 0 else -1, 2))
+        change = left and limit(left, as_int32(rounded - size))
+        result[rs.metadata.name] = as_int32(size + change)
+        left = as_int32(left - change)
     largest = order[0].metadata.name
-    return result | {largest: max(0, result[largest] + left)}
+    return result | {largest: max(0, as_int32(result[largest] + left))}
 
 
 def _size_with_surge(sync: DeploymentSync, size: int) -> int:
     """Return the largest size that replicas and maxSurge allow a new ReplicaSet of this size."""
-    room = rollout_bounds(sync.owner).most - sum(rs.spec.replicas for rs in sync.sets)
+    room = computed_max_replicas(sync.owner) - sum(rs.spec.replicas for rs in sync.sets)
     return min(sync.owner.spec.replicas, size + max(0, room))
 
 

@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.ownership import (
     selected_dependents,
 )
 from wavetank.invariants.kube.oracle.rollouts import (
+    computed_max_replicas,
     has_current_template,
     is_scaling,
     kept_replica_sets,
@@ -236,12 +237,12 @@ def deployment_sets_replicas_annotations_on_scale(nothing: None, seen: Asked) ->
     ]
     if owner.spec.replicas and recorded != [
         str(owner.spec.replicas),
-        str(rollout_bounds(owner).most),
+        str(computed_max_replicas(owner)),
     ]:
         yield (
             f"{seen.sentence()} with the annotations desired-replicas={recorded[0]} and "
             f"max-replicas={recorded[1]}; expected {owner.spec.replicas} and "
-            f"{rollout_bounds(owner).most}"
+            f"{computed_max_replicas(owner)}"
         )
     if cached is None:
         cause = owner.metadata.annotations.get(CHANGE_CAUSE_ANNOTATION)

@@ -15,6 +15,8 @@ from tests.invariants.kube.controllers.planted_faults import (
 from wavetank.defects.bank import defect_named
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
+from wavetank.model.api.codec import decode
+from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
@@ -55,6 +57,39 @@ def test_a_template_that_names_a_node_which_rejects_its_pods():
     template = with_spec(WEB.spec.template, node_name="n1", node_selector=elsewhere)
     plane = recovered(cluster(with_spec(WEB, template=template)), ROUND)
     assert plane.objects("Pod")[0].status.reason == "NodeAffinity"
+
+
+def surging(surge):
+    return decode(DeploymentStrategy, {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": 0}})
+
+
+def test_a_deployment_whose_max_surge_overflows_gets_no_pods():
+    strategy = surging(2**31 - 1)
+    plane = recovered(cluster(with_spec(WEB, replicas=2, strategy=strategy)), ROUND)
+    (rs,) = plane.objects("ReplicaSet")
+    assert rs.spec.replicas == 0
+    assert rs.metadata.annotations["deployment.kubernetes.io/max-replicas"] == "-2147483647"
+
+
+@pytest.mark.parametrize(
+    ("replicas", "surge", "sizes"),
+    [(3, 2**31 - 1, (0, 3)), (5, 2**31 - 1, (0, 5)), (3, 2**30, (715827885, 357913942))],
+)
+def test_proportional_scaling_overflows_as_in_kubernetes_1_34(replicas, surge, sizes):
+    strategy = {"rollingUpdate": {"maxSurge": surge}}
+    specs = (
+        {"template": {"metadata": {"labels": {"new": "yes"}}}},
+        {"replicas": replicas, "paused": True, "strategy": strategy},
+    )
+    config = cluster(
+        with_spec(WEB, replicas=2, strategy=surging(1)),
+        patches=tuple(ObjectPatch("Deployment", "*", {"spec": spec}) for spec in specs),
+        controllers=("deployment-controller",),
+    )
+    roll_out, scale = (PatchObject(number, "default/web") for number in (0, 1))
+    sets = recovered(config, ROUND, roll_out, ROUND, scale, ROUND).objects("ReplicaSet")
+    old, new = sorted(sets, key=lambda rs: "new" in rs.metadata.labels)
+    assert (old.spec.replicas, new.spec.replicas) == sizes
 
 
 @pytest.mark.parametrize(
