@@ -55,8 +55,11 @@ def without_derived(status: Any, kept: Any, shown: Any) -> Any:
     """
     if shown == kept:
         return status
-    is_pod = hasattr(status, "start_time")
-    if is_pod and (status.start_time is None or not status.container_statuses):
+    if hasattr(status, "start_time"):
+        is_managed = status.start_time is not None and status.container_statuses
+    else:
+        is_managed = any(each.type == "Ready" for each in status.conditions)
+    if not is_managed:
         return status  # nothing will be derived any more
     unchanged = {
         name: getattr(kept, name)

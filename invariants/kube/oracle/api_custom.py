@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from wavetank.invariants.kube.oracle.api_objects import Lister
+from wavetank.invariants.kube.oracle.api_objects import Lister, at
 
 _PRESERVES = "x-kubernetes-preserve-unknown-fields"
 _TYPES = {
@@ -53,9 +53,13 @@ def pruned_and_defaulted(value: Any, schema: Any) -> Any:
     return result
 
 
-def schema_errors(value: Any, schema: Any, path: str = "") -> Iterator[str]:
-    """Describe each keyword of the schema that a pruned value violates."""
-    if value is None:
+def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> Iterator[str]:
+    """Describe each keyword of the schema that a pruned value violates.
+
+    A value that equals its ``old`` one may stay invalid (ratcheting). Items of a list have an old
+    value only if they have keys.
+    """
+    if value is None or (value == old and type(value) is type(old)):
         return
     types = (
         (int, str) if schema.get("x-kubernetes-int-or-string") else _TYPES.get(schema.get("type"))
@@ -81,6 +85,9 @@ def schema_errors(value: Any, schema: Any, path: str = "") -> Iterator[str]:
         f"{path[1:]} violates {k}" for k in holds if k in schema and not holds[k](schema[k])
     )
     for index, item in enumerate(value) if isinstance(value, list) else ():
-        yield from schema_errors(item, schema.get("items", {}), f"{path}[{index}]")
+        items = old if keys and isinstance(old, list) else ()
+        was = next((e for e in items if all(at(e, k) == at(item, k) for k in keys)), None)
+        yield from schema_errors(item, schema.get("items", {}), f"{path}[{index}]", was)
     for key, item in value.items() if isinstance(value, dict) else ():
-        yield from schema_errors(item, _schema_of(schema, key) or {}, f"{path}.{key}")
+        was = old.get(key) if isinstance(old, dict) else None
+        yield from schema_errors(item, _schema_of(schema, key) or {}, f"{path}.{key}", was)

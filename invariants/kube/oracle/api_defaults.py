@@ -184,6 +184,17 @@ def _qos_class(spec: Any) -> str:
     )
 
 
+def add_default_tolerations(spec: Any) -> None:
+    """Add what DefaultTolerationSeconds adds to a pod that is created or updated."""
+    for key in ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"):
+        wanted, tolerations = (
+            {"key": key, "effect": "NoExecute"},
+            spec.setdefault("tolerations", []),
+        )
+        if not any(all(e.get(k, v) == v for k, v in wanted.items()) for e in tolerations):
+            tolerations.append(wanted | {"operator": "Exists", "tolerationSeconds": 300})
+
+
 def _pod(pod: Any, old: Any, listed: Lister) -> None:
     spec = pod["spec"]
     if old is not None:
@@ -199,13 +210,7 @@ def _pod(pod: Any, old: Any, listed: Lister) -> None:
             _fill(resources["requests"], **item.get("defaultRequest", {}))
         for port in each.get("ports", ()) if spec.get("hostNetwork") else ():
             _fill(port, hostPort=port["containerPort"])
-    for key in ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"):
-        wanted, tolerations = (
-            {"key": key, "effect": "NoExecute"},
-            spec.setdefault("tolerations", []),
-        )
-        if not any(all(e.get(k, v) == v for k, v in wanted.items()) for e in tolerations):
-            tolerations.append(wanted | {"operator": "Exists", "tolerationSeconds": 300})
+    add_default_tolerations(spec)
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
         spec["terminationGracePeriodSeconds"] = 1
     chosen, runtime = (

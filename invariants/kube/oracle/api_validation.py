@@ -242,6 +242,9 @@ def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
         yield "a terminating object gets no new finalizer"
     if new["kind"] == "Pod":
         yield from _pod_update(old["spec"], new["spec"], subresource)
+        is_mirror = "kubernetes.io/config.mirror" in at(old, "metadata.annotations", ())
+        if is_mirror and subresource == "ephemeralcontainers":
+            yield "a static pod gets no ephemeral containers"
     elif new["kind"] == "Job":
         yield from _job_update(old, new)
     elif new["kind"] == "PersistentVolumeClaim":

@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.api_custom import (
     schema_errors,
 )
 from wavetank.invariants.kube.oracle.api_defaults import (
+    add_default_tolerations,
     container_limits,
     containers_in,
     defaulted,
@@ -113,7 +114,10 @@ class Exchange:
             obj = obj | {"status": at(old, "status")}
         if is_custom:
             return pruned_and_defaulted(obj, custom_schema(obj, self.listed))
-        return defaulted(obj, old, self.listed)
+        obj = defaulted(obj, old, self.listed)
+        if old and obj["kind"] == "Pod" and not part:
+            add_default_tolerations(obj["spec"])
+        return obj
 
     def rejections(self) -> Rejections:
         """Yield (status code, reason) for each reason to reject a request for one object."""
@@ -154,7 +158,8 @@ class Exchange:
             if schema is None:
                 yield 404, "the kind is not defined"
                 return
-            yield from ((422, why) for why in schema_errors(self.expected, schema))
+            stored = None if self.is_create else self.old
+            yield from ((422, why) for why in schema_errors(self.expected, schema, old=stored))
         if self.query.get("fieldValidation") == "Strict":
             for name, prefix, part in structs_in(self.requested):
                 for key in sorted(part.keys() - struct(name).keys()):

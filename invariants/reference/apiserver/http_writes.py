@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.api_defaults import add_default_tolerations
 from wavetank.invariants.kube.oracle.api_objects import (
     at,
     differences,
@@ -112,13 +113,29 @@ def write_stores_requested_fields_and_defaults(
             )
         errors += () if it.is_dry_run else _content_differences(it.expected, thaw(it.seen.new))
     elif it.sends_object and it.requested is not None:
-        errors += (*_content_differences(it.expected, it.response), *_metadata_errors(it))
+        expected, found = (_without_derived(each, it) for each in (it.expected, it.response))
+        errors += (*_content_differences(expected, found), *_metadata_errors(it))
     if it.sent.type == "merge" and list(it.body) == ["metadata"]:  # in any version of the kind
         for event in after.store.events_after(before.store.revision):
             if event.previous and event.current.value.kind == it.old["kind"]:
                 was, now = (encode_object(each.value) for each in (event.previous, event.current))
+                if was["kind"] == "Pod" and not part:
+                    add_default_tolerations(was["spec"])
                 errors += _content_differences(was | {"metadata": now["metadata"]}, now)
     yield from (f"{it.seen.sentence()}, but {each}" for each in errors)
+
+
+def _without_derived(obj: Any, it: Exchange) -> Any:
+    """Drop the conditions that follow the phase, if the request changes that of a started pod.
+
+    The model derives them on every read. In Kubernetes, they stay until the kubelet's next write.
+    """
+    is_started = obj["kind"] == "Pod" and at(it.old, "status.startTime")
+    if not is_started or at(it.old, "status.phase") == at(it.expected, "status.phase"):
+        return obj
+    derived = ("PodReadyToStartContainers", "Initialized", "ContainersReady")
+    kept = [each for each in at(obj, "status.conditions", ()) if each["type"] not in derived]
+    return merge_patched(obj, {"status": {"conditions": kept}})
 
 
 def _metadata_errors(it: Exchange) -> Iterator[str]:

@@ -1,5 +1,6 @@
 """Clusters in which the unmodified model once violated an invariant."""
 
+import json
 from pathlib import Path
 from random import Random
 
@@ -15,11 +16,15 @@ from tests.invariants.kube.controllers.planted_faults import (
 from wavetank.defects.bank import defect_named
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.kube.oracle.api_custom import schema_errors
 from wavetank.model.api.codec import decode
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import DeploymentStrategy
+from wavetank.model.cluster.api_requests import SendRequest
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edit_operations import PatchObject
-from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.cluster.edits import ApiRequest, ObjectPatch
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
@@ -90,6 +95,39 @@ def test_proportional_scaling_overflows_as_in_kubernetes_1_34(replicas, surge, s
     sets = recovered(config, ROUND, roll_out, ROUND, scale, ROUND).objects("ReplicaSet")
     old, new = sorted(sets, key=lambda rs: "new" in rs.metadata.labels)
     assert (old.spec.replicas, new.spec.replicas) == sizes
+
+
+PODS = "/api/v1/namespaces/default/pods"
+MIRROR = {"kubernetes.io/config.mirror": "x"}
+DEBUGGED = {"spec": {"ephemeralContainers": [{"name": "debug", "image": "debug:1"}]}}
+
+
+@pytest.mark.parametrize(
+    ("annotations", "target", "patch", "code"),
+    [
+        ({}, (PODS, "a", ""), {"metadata": {"labels": {"a": "b"}}}, 200),
+        ({}, (PODS, "a", "status"), {"status": {"phase": "Succeeded"}}, 200),
+        (MIRROR, (PODS, "a", "ephemeralcontainers"), DEBUGGED, 422),
+        ({}, ("/api/v1/nodes", "n1", "status"), {"status": {"conditions": None}}, 200),
+    ],
+)
+def test_an_http_patch_in_a_running_cluster(annotations, target, patch, code):
+    metadata = ObjectMeta("a", annotations=FrozenMap(annotations))
+    pod = Pod(metadata, evolve(WEB.spec.template.spec, node_name="n1"))
+    request = ApiRequest("PATCH", *target, body=json.dumps(patch), type="merge", is_arbitrary=False)
+    run = Run(KUBE, cluster(pod, requests=(request,)), Checker.of(KUBE, invariants_for(KUBE)))
+    run.step(SendRequest(0, request.summary()))
+    assert run.observed[-1].code == code
+    assert not [(each.invariant.name, each.evidence) for each in run.findings]
+
+
+def test_an_unchanged_value_may_violate_a_tightened_schema():
+    item = {"properties": {"size": {"maximum": 5}}}
+    keyed = {"items": item, "x-kubernetes-list-map-keys": ["name"]}
+    old = {"name": "a", "size": 9}
+    assert not list(schema_errors([{"name": "b"}, old | {"other": 1}], keyed, old=[old]))
+    assert list(schema_errors([old | {"size": 8}], keyed, old=[old]))
+    assert list(schema_errors([old, {"name": "b"}], {"items": item}, old=[old]))
 
 
 @pytest.mark.parametrize(
