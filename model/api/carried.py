@@ -138,6 +138,9 @@ DEFAULTS: Mapping[str, _Defaults] = {
         {"timeoutSeconds": 1, "periodSeconds": 10, "successThreshold": 1, "failureThreshold": 3}
     ),
     "core/v1/PersistentVolumeClaimSpec": FrozenMap({"volumeMode": "Filesystem"}),
+    "core/v1/PersistentVolumeClaimTemplate": lambda template: (  # Go clients send empty metadata
+        template if template.get("metadata") else template.discard("metadata")
+    ),
     "core/v1/PersistentVolumeClaim": FrozenMap(
         {
             "apiVersion": "v1",

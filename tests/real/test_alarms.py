@@ -33,6 +33,17 @@ CORRECT = {
         "settle; delete_matching 1 default/a",
         ("config-garbage-collector",),
     ),
+    "a copy of a template drops zero values and adds empty metadata": (
+        {"subject": "deployment", "vary.volumes": "iscsi+ephemeral"},
+        "settle",
+        ("deployment-controller",),
+    ),
+    "the default namespace is selected by its name": (
+        {"subject": "preemption", "pods": 3, "vary.field": "ResourceRequirements.requests=1"}
+        | {"vary.placement": "away in named namespace"},
+        "settle",
+        ("scheduler",),
+    ),
 }
 
 DEFECTIVE = {

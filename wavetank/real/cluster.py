@@ -7,13 +7,17 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.model.api.batch import CronJob, Job, JobTemplate
+from wavetank.model.api.codec import decode, encode, filled
 from wavetank.model.api.devices import CLAIM_KINDS
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.pod import Pod, PodSpec, PodTemplate
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.times import format_time
+from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.ranges import address_at
+from wavetank.model.apiserver.reading import as_decoded
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -29,6 +33,7 @@ from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Model
 from wavetank.model.worlds.served import BEGINS
+from wavetank.real.features import selects_namespaces
 from wavetank.real.programs import ATTACH_DETACH, BINDER, NODE_LIFECYCLE, PROGRAMS
 from wavetank.real.volumes import in_tree_storage
 
@@ -78,13 +83,15 @@ def completed_config(config: KubeConfig, components: Iterable[str]) -> KubeConfi
     Without any, it is the same cluster for the model alone. A warm-up is removed, because the real
     components must take part in it.
     """
-    objects, edits = config.objects, config.edits
+    objects, edits = (tuple(map(_as_decoded, some)) for some in (config.objects, config.edits))
     if not config.gives_addresses:
         services = [key_of(each) for each in (*objects, *edits) if isinstance(each, Service)]
         objects, edits = (
             tuple(_with_address(each, services) for each in some) for some in (objects, edits)
         )
-    used = {each.metadata.namespace for each in (*objects, *edits)} - {"", "default"}
+    used = {each.metadata.namespace for each in (*objects, *edits)} - {""}
+    if not selects_namespaces(config):  # the real scheduler takes the labels from the object
+        used.discard("default")
     used -= {each.metadata.name for each in (*objects, *edits) if isinstance(each, Namespace)}
     real = tuple(components)
     extra = (*config.extra_controllers, *(_SIDECARS[each] for each in real if each in _SIDECARS))
@@ -116,6 +123,18 @@ def config_for_release(config: KubeConfig, minor: int) -> KubeConfig:
         objects, edits = (tuple(map(_tracked, some)) for some in (config.objects, config.edits))
         config = evolve(config, objects=objects, edits=edits)
     return config
+
+
+def _as_decoded(obj: Any) -> Any:
+    """Drop the zero values from a pod spec. A real program's copy or patch would not have them."""
+    if isinstance(obj, Pod | PodTemplate):
+        data = thaw(encode(obj.spec))
+        kept = as_decoded(data, "core/v1/PodSpec")
+        return obj if kept == data else evolve(obj, spec=filled(decode(PodSpec, kept)))
+    template = getattr(getattr(obj, "spec", None), "template", None)
+    if isinstance(template, PodTemplate):
+        return evolve(obj, spec=evolve(obj.spec, template=_as_decoded(template)))
+    return obj
 
 
 def _tracked(obj: Any) -> Any:

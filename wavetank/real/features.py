@@ -69,6 +69,11 @@ def missing_features(minor: int, config: KubeConfig) -> list[str]:
     return sorted({each.gate for each in needed if minor < each.first})
 
 
+def selects_namespaces(config: KubeConfig) -> bool:
+    """Return whether an object or a patch selects namespaces by their labels."""
+    return '"namespaceSelector"' in _documents(config)
+
+
 def _needed(component: str, minor: int, config: KubeConfig) -> list[Feature]:
     return [
         each
