@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from wavetank.inventory.similar_names import is_typo, is_variant
-from wavetank.inventory.suppliers import declared_names
+from wavetank.inventory.suppliers import declared_names, has_outside_secrets
 from wavetank.inventory.workloads import all_pod_sources, split_title
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
@@ -52,6 +52,8 @@ def is_own_part(manifests: Manifests, title: str, user: str) -> bool:
         for each in namesakes_of(manifests, title)
     ):
         return True
+    if kind == "ConfigMap" and has_outside_secrets(manifests):
+        return False  # configuration with credentials is kept out of Git too
     kinds = _OWN_PARTS.get(split_title(user)[0], ()) + _KEPT_IN_GIT * is_deployed
     if kind == "Service" and user.startswith("StatefulSet "):  # only peers need its pods' names
         return any(e.kind_and_key == user and e.replicas > 1 for e in all_pod_sources(manifests))

@@ -162,7 +162,7 @@ def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
         is_same |= its_kind == HELM_RELEASE and f"{name}-".startswith(f"{its_name}-")
         may_meet = is_movable or its_namespace in (namespace, "default")
         if (is_same or has_pods) and may_meet:
-            yield place.release or f"file {place.file}"
+            yield (place.release or f"file {place.file}") if is_same else "another release"
 
 
 def _is_left_to_cluster(manifests: Manifests, kind: str, namespace: str) -> bool:
@@ -172,11 +172,12 @@ def _is_left_to_cluster(manifests: Manifests, kind: str, namespace: str) -> bool
     if kind != "Secret":
         return kind in _CLASS_KINDS and not manifests.of_kind("Node")
     has_some = any(each.startswith(f"Secret {namespace}/") for each in declared_names(manifests))
-    return not has_some or _count_unsupplied_secrets(manifests) >= MIN_OUTSIDE_SECRETS
+    return not has_some or has_outside_secrets(manifests)
 
 
 @once
-def _count_unsupplied_secrets(manifests: Manifests) -> int:
+def has_outside_secrets(manifests: Manifests) -> bool:
+    """Return whether credentials are evidently created outside the input."""
     users = {
         each.name: kind_and_key_of(obj)
         for obj in manifests.objects
@@ -184,11 +185,12 @@ def _count_unsupplied_secrets(manifests: Manifests) -> int:
         for each in config_references(pod)
         if each.kind == "Secret" and not each.optional
     }
-    return sum(
+    unsupplied = sum(
         not has_named_creator(manifests, title) and not any(_suppliers(manifests, title, user))
         for title, user in users.items()
         if title not in declared_names(manifests)
     )
+    return unsupplied >= MIN_OUTSIDE_SECRETS
 
 
 def _contains(name: str, part: str) -> bool:

@@ -428,7 +428,9 @@ def _read_object(
     for cause in disabled_fields(data, struct) if struct is not None and not is_dumped else ():
         raise _located_error(cause, item, place)
     if metadata is None or metadata.value is None:
-        raise evolve(place, path="metadata").error("the field is missing")
+        raise LocatedError(
+            evolve(place, path="metadata"), "the field is missing", Defect.INCOMPLETE
+        )
     try:
         is_converted = row.kind == "Event" and not is_dumped
         obj = decode_object(to_kept(data, row.api_version) if is_converted else data, defined)

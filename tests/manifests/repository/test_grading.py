@@ -5,7 +5,7 @@ from attrs import evolve
 
 from tests.checks.small_inputs import claim, container, mounting, obj, service, workload
 from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading, with_metadata
-from tests.manifests.repository.layouts import read, unread, write
+from tests.manifests.repository.layouts import URL, custom, read, unread, write
 from tests.manifests.repository.test_surroundings import as_files, verdicts
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.comparison.pairing import Pair
@@ -79,6 +79,19 @@ def test_an_object_in_a_version_that_is_not_modelled_is_not_missing():
     assert "note device-claim-missing" in verdicts({"a.yaml": objects})
 
 
+@pytest.mark.parametrize(("secrets", "warnings"), [("a", 1), ("abc", 0)])
+def test_a_config_map_may_be_kept_out_of_git_with_the_secrets(secrets, warnings):
+    files = {
+        "apps.yaml": "".join(
+            custom("Application", f"source: {{repoURL: '{URL}', path: {each}}}", each)
+            for each in ("web", "rest")
+        ),
+        "web/a.yaml": [workload(container(envFrom=[{"configMapRef": {"name": "settings"}}]))],
+        "rest/a.yaml": [workload(reading(each), name=each) for each in secrets],
+    }
+    assert verdicts(files).count("warning missing-dependency") == warnings
+
+
 def test_a_url_may_take_its_port_from_another_variable():
     assert not verdicts({"a.yaml": calling("https://web", BACKEND_PORT="80")}, "a.yaml")
 
@@ -102,6 +115,7 @@ def test_directories_interfere_only_in_a_stated_namespace(namespace, weight):
         (obj("Secret", "a") | {"kind": "ImageStream"}, "failed"),
         (workload() | {"kind": "Deploymnt"}, "invalid"),
         (workload() | {"apiVersion": "apps.k8s.io/v1"}, "invalid"),
+        ({"apiVersion": "v1", "kind": "ConfigMap"}, "failed"),
         (workload(replicas="COUNT"), "failed"),
         (workload(replicas=-1), "invalid"),
     ],
