@@ -8,6 +8,7 @@ from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading, with_me
 from tests.manifests.repository.layouts import URL, custom, read, unread, write
 from tests.manifests.repository.test_surroundings import as_files, verdicts
 from wavetank.checks.assumptions import Assumption
+from wavetank.checks.comparison.dropped_fields import without_dropped_fields
 from wavetank.checks.comparison.pairing import Pair
 from wavetank.checks.environments import prepare
 from wavetank.checks.runner import check, run_static_checks
@@ -90,6 +91,25 @@ def test_a_config_map_may_be_kept_out_of_git_with_the_secrets(secrets, warnings)
         "rest/a.yaml": [workload(reading(each), name=each) for each in secrets],
     }
     assert verdicts(files).count("warning missing-dependency") == warnings
+
+
+@pytest.mark.parametrize(
+    ("old", "option", "is_read"),
+    [
+        ({"Ports": [1], "Env": 1}, "", True),
+        ({"Ports": [1], "Env": 1}, "ServerSideApply=true", False),
+        ({"Ports": [2], "Env": 1}, "", False),
+        ({"Ports": [1]}, "", False),
+    ],
+)
+def test_argo_cd_drops_the_unknown_fields_of_the_base(old, option, is_read):
+    spec = f"source: {{repoURL: '{URL}', path: web}}, syncPolicy: {{syncOptions: [{option}]}}"
+    write({"app.yaml": custom("Application", spec)})
+    containers = container(**old), container(Ports=[1], Env=1, args=["new"])
+    versions = (read(as_files({"web/a.yaml": [workload(each)]})) for each in containers)
+    pair, _ = without_dropped_fields(Pair(*(each.environments[0] for each in versions)))
+    assert len(pair.changed) == 1
+    assert bool(pair.new.manifests().of_kind("Deployment")) == is_read
 
 
 def test_a_url_may_take_its_port_from_another_variable():

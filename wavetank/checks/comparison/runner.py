@@ -8,6 +8,7 @@ from pathlib import Path
 
 from attrs import evolve, fields, frozen
 
+from wavetank.checks.comparison.dropped_fields import without_dropped_fields
 from wavetank.checks.comparison.judgement import judge_environment
 from wavetank.checks.comparison.pairing import Pair
 from wavetank.checks.comparison.revision import Revision, read_revision
@@ -106,6 +107,8 @@ class _Comparison:
             yield self._unread(pair, Repository((pair.old,)).unread, Repository((pair.new,)).unread)
             return
         self.renderer.on_environment(f"checking the change to {pair.new.name}")
+        pair, dropped = without_dropped_fields(pair)
+        yield ChangeScope("", untouched=dropped)
         old, new = prepare(pair.old), prepare(pair.new)
         yield (unread := self._unread(pair, old.unread, new.unread))
         touched = {each.title for each in (*unread.unread, *unread.excluded)}
