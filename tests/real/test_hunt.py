@@ -111,10 +111,11 @@ def test_an_alarm_without_a_finding_did_not_repeat():
 
 def test_a_pass_says_what_it_covered(wavetank):
     folder = str(control_plane())
-    done = wavetank("hunt", "--real", folder, folder, *ONE_RUN, "--format", "json")
+    name = "statefulset-controller"  # it has no known defect that the first seed could show
+    done = wavetank("hunt", "--real", folder, folder, *ONE_RUN[:-1], name, "--format", "json")
     result = json.loads(done.stdout)
     assert (done.returncode, result["runs"], result["counterexamples"]) == (0, 1, [])
-    assert result["components"]["deployment-controller"]["requests"] > 0
+    assert result["components"][name]["requests"] > 0
 
 
 def test_workers_find_shrink_and_save_a_users_false_claim(wavetank, tmp_path):
