@@ -413,3 +413,15 @@ def test_deleting_a_whole_application_passes(judge, others):
 def test_deleting_an_unread_release_that_is_still_named_is_undecided(judge):
     user = idle(args=["db.default"]) | {"metadata": {"name": "a", "namespace": "b"}}
     assert judge([user, remote("1")], [user])[0] == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "code"), [("cephfs", 0), ("archvie", 1)])
+def test_a_new_claim_may_name_a_class_of_the_cluster(judge, name, code):
+    known = obj("StorageClass", "archive", "storage.k8s.io/v1", provisioner="example.com/disk")
+    pods = template(
+        pod={"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]},
+        volumeMounts=[{"name": "data", "mountPath": "/data"}],
+    )
+    new = [known, claim(storageClassName=name), workload(replicas=1, pods=pods)]
+    assert judge([known], new)[0] == code

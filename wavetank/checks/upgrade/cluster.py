@@ -20,7 +20,9 @@ from wavetank.inventory.placeholders import (
     PLACEHOLDER_PROVISIONER,
     find_external_dependencies,
     generate_pod_classes,
+    generate_storage_classes,
 )
+from wavetank.inventory.similar_names import is_typo
 from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
 from wavetank.manifests import Manifests
 from wavetank.model.api.claims import DEFAULT_CLASS, class_name
@@ -71,6 +73,10 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
         if each.old is not None and each.old.name not in live:  # a Job that has finished
             live[each.old.name] = as_initial_object(each.old.obj)
     live |= {kind_and_key_of(obj): obj for obj in generate_pod_classes(both)}
+    known = [obj.metadata.name for obj in both.of_kind(StorageClass.kind)]
+    for obj in generate_storage_classes(both):  # new claims may name other classes of the cluster
+        if not any(is_typo(obj.metadata.name, name) for name in known):
+            live.setdefault(kind_and_key_of(obj), mark_if_unattached(both, obj))
     for each in changes:
         if each.old is None:
             live.pop(each.entry.name, None)  # a placeholder for a class that is created now
