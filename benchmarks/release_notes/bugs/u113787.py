@@ -1,0 +1,23 @@
+"""U113787: A DaemonSet's status is not updated while the creation of a pod fails."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U113787",
+    name="daemonset-no-status-after-error",
+    title="A DaemonSet's status is not updated while the creation of a pod fails.",
+    source="kubernetes/kubernetes pull 113787",
+    model="kube",
+    breaks=(),
+    faults="pod creation keeps failing",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.daemon_set.controller",
+            "reconcile",
+            "    in_use = {",
+            ("    if failed is not None:\n        return again_after(failed)\n    in_use = {"),
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,23 @@
+"""U114516: A Job replaces its failed pods without a backoff delay."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U114516",
+    name="job-replaces-without-backoff",
+    title="A Job replaces its failed pods without a backoff delay.",
+    source="kubernetes/kubernetes pull 114516",
+    model="kube",
+    breaks=(),
+    faults="a Job's pods keep failing",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.job.controller",
+            "_resize",
+            "back_off(known.failures, known.last_failure, now)",
+            "0",
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,42 @@
+"""U116089: The volume controller assigns the default class to a claim with the beta class
+annotation.
+"""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U116089",
+    name="default-class-ignores-beta-annotation",
+    title=(
+        "The volume controller assigns the default class to a claim with the beta class annotation."
+    ),
+    source="kubernetes/kubernetes pull 116089",
+    model="kube",
+    breaks=(),
+    faults="a claim names its class in the beta annotation, and there is a default class",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.binding",
+            "reconcile",
+            "    node = None\n",
+            (
+                "    if not named and not candidates:\n"
+                "        from wavetank.model.api.claims import class_name as class_in\n"
+                "\n"
+                "        if claim.spec.storage_class_name is None and class_in(claim) is "
+                "not None:\n"
+                "            spec = evolve(claim.spec, storage_class_name=None)\n"
+                "            bare = evolve(claim, metadata=ObjectMeta(), spec=spec)\n"
+                "            if default := class_of(bare, view.list(StorageClass)):\n"
+                "                spec = evolve(spec, "
+                "storage_class_name=default.metadata.name)\n"
+                "                assigned = yield view.update(evolve(claim, spec=spec))\n"
+                "                return None if assigned.ok else "
+                "try_again(assigned.reason)\n"
+                "    node = None\n"
+            ),
+        ),
+    ),
+    is_benchmark=True,
+)

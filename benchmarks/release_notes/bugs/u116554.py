@@ -1,0 +1,34 @@
+"""U116554: An eviction's DisruptionTarget condition fails its own precondition, and outlasts a
+dry run.
+"""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U116554",
+    name="eviction-conflicts-with-own-condition",
+    title=(
+        "An eviction's DisruptionTarget condition fails its own precondition, and"
+        " outlasts a dry run."
+    ),
+    source="kubernetes/kubernetes pull 116554",
+    model="kube",
+    breaks=(),
+    faults="an HTTP client evicts an unready pod, or evicts in a dry run",
+    edits=(
+        SourceEdit(
+            "wavetank.model.apiserver.eviction",
+            "_told_and_deleted",
+            "request.resource_version is not None",
+            "False",
+        ),
+        SourceEdit(
+            "wavetank.model.apiserver.eviction",
+            "_told_and_deleted",
+            "marked, terms)",
+            "marked, evolve(terms, dry_run=False))",
+        ),
+    ),
+    is_benchmark=True,
+)

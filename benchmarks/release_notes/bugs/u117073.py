@@ -1,0 +1,29 @@
+"""U117073: A DaemonSet does not replace a pod in the phase Succeeded."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U117073",
+    name="daemonset-keeps-succeeded-pod",
+    title="A DaemonSet does not replace a pod in the phase Succeeded.",
+    source="kubernetes/kubernetes pull 117073",
+    model="kube",
+    breaks=(),
+    faults="a daemon pod ends in the phase Succeeded",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.daemon_set.placing",
+            "to_place",
+            "if not is_terminal(pod)]",
+            'if pod.status.phase != "Failed"]',
+        ),
+        SourceEdit(
+            "wavetank.model.controllers.daemon_set.placing",
+            "to_place",
+            "if is_terminal(pod)]",
+            'if pod.status.phase == "Failed"]',
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,35 @@
+"""U122288: A pod that found only cordoned nodes is not requeued when a new node loses its taint."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U122288",
+    name="cordon-hint-misses-new-node",
+    title="A pod that found only cordoned nodes is not requeued when a new node loses its taint.",
+    source="kubernetes/kubernetes pull 122288",
+    model="kube",
+    breaks=(),
+    faults="a node joins with a taint, which is then removed",
+    edits=(
+        SourceEdit(
+            "wavetank.model.scheduler.queue",
+            "woken",
+            "            hints = [",
+            (
+                "            from wavetank.model.scheduler.filters import untolerated\n"
+                "\n"
+                '            affected = {"NodeUnschedulable"}\n'
+                '            if (event.kind, event.type) == ("Node", "ADDED") and '
+                "failed.plugins:\n"
+                "                taints = [each for each in event.obj.spec.taints if "
+                'each.effect == "NoSchedule"]\n'
+                "                if set(failed.plugins) <= affected and "
+                "untolerated(taints, pod.spec.tolerations):\n"
+                "                    continue\n"
+                "            hints = ["
+            ),
+        ),
+    ),
+    is_benchmark=True,
+)

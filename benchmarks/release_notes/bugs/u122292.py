@@ -1,0 +1,41 @@
+"""U122292: The inter-pod affinity and volume plugins requeue no pod when a new node loses its
+taint.
+"""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U122292",
+    name="plugins-miss-taint-removal",
+    title=(
+        "The inter-pod affinity and volume plugins requeue no pod when a new node loses its taint."
+    ),
+    source="kubernetes/kubernetes pull 122292",
+    model="kube",
+    breaks=(),
+    faults="a node joins with a taint, which is then removed",
+    edits=(
+        SourceEdit(
+            "wavetank.model.scheduler.queue",
+            "woken",
+            "            hints = [",
+            (
+                "            from wavetank.model.scheduler.filters import untolerated\n"
+                "\n"
+                '            affected = {"InterPodAffinity", "VolumeBinding", '
+                '"VolumeZone", "VolumeRestrictions", "NodeVolumeLimits", '
+                '"DynamicResources"}\n'
+                '            if (event.kind, event.type) == ("Node", "ADDED") and '
+                "failed.plugins:\n"
+                "                taints = [each for each in event.obj.spec.taints if "
+                'each.effect == "NoSchedule"]\n'
+                "                if set(failed.plugins) <= affected and "
+                "untolerated(taints, pod.spec.tolerations):\n"
+                "                    continue\n"
+                "            hints = ["
+            ),
+        ),
+    ),
+    is_benchmark=True,
+)

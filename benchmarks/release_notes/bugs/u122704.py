@@ -1,0 +1,41 @@
+"""U122704: The volume controller keeps trying to give the default class to a claim that wants
+none.
+"""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U122704",
+    name="default-class-for-empty-class",
+    title=(
+        "The volume controller keeps trying to give the default class to a claim that wants none."
+    ),
+    source="kubernetes/kubernetes pull 122704",
+    model="kube",
+    breaks=(),
+    faults="an unbound claim has an empty storageClassName, and there is a default class",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.binding",
+            "reconcile",
+            "    node = None\n",
+            (
+                "    if not named and not candidates:\n"
+                "        from wavetank.model.api.claims import class_name as class_in\n"
+                "\n"
+                '        if class_in(claim) == claim.spec.storage_class_name == "":\n'
+                "            spec = evolve(claim.spec, storage_class_name=None)\n"
+                "            bare = evolve(claim, metadata=ObjectMeta(), spec=spec)\n"
+                "            if default := class_of(bare, view.list(StorageClass)):\n"
+                "                spec = evolve(spec, "
+                "storage_class_name=default.metadata.name)\n"
+                "                assigned = yield view.update(evolve(claim, spec=spec))\n"
+                "                return None if assigned.ok else "
+                "try_again(assigned.reason)\n"
+                "    node = None\n"
+            ),
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,36 @@
+"""U122874: The node lifecycle controller crashes on a lost node whose Ready condition is
+removed.
+"""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U122874",
+    name="node-without-ready-condition-panics",
+    title="The node lifecycle controller crashes on a lost node whose Ready condition is removed.",
+    source="kubernetes/kubernetes pull 122874",
+    model="kube",
+    breaks=(),
+    faults="a client replaces the conditions of a node that waits for its NoExecute taint",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.node_lifecycle",
+            "_next_to_empty",
+            "        last = emptied.get(zone)\n",
+            (
+                "        last = emptied.get(zone)\n"
+                "        if not cut_off and wait is not None and (last is None or "
+                "view.now - last >= wait):\n"
+                "            for node in nodes:\n"
+                "                is_lost = any(taint.key == UNREACHABLE for taint in "
+                "node.spec.taints)\n"
+                "                if is_lost and not _is_emptied(node) and not "
+                "ready_of(node):\n"
+                '                    raise AttributeError("the node has no Ready '
+                'condition")\n'
+            ),
+        ),
+    ),
+    is_benchmark=True,
+)

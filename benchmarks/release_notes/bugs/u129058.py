@@ -1,0 +1,23 @@
+"""U129058: Pods that a nomination kept off a node are not requeued when it is removed."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U129058",
+    name="scheduler-no-requeue-after-nomination",
+    title="Pods that a nomination kept off a node are not requeued when it is removed.",
+    source="kubernetes/kubernetes pull 129058",
+    model="kube",
+    breaks=(),
+    faults="a nominated pod is deleted, or nominated for another node",
+    edits=(
+        SourceEdit(
+            "wavetank.model.scheduler.hints",
+            "a_pod_leaves",
+            " or event.old.spec.priority >= pod.spec.priority",
+            "",
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,29 @@
+"""U129174: A LoadBalancer Service cannot expose port 10250."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U129174",
+    name="load-balancer-rejects-kubelet-port",
+    title="A LoadBalancer Service cannot expose port 10250.",
+    source="kubernetes/kubernetes pull 129174",
+    model="kube",
+    breaks=(),
+    faults="a LoadBalancer Service has the port 10250",
+    edits=(
+        SourceEdit(
+            "wavetank.model.api.service_validation",
+            "service",
+            "    yield from _ports(spec.ports)",
+            (
+                "    for number, port in enumerate(spec.ports):\n"
+                '        if spec.type == "LoadBalancer" and port.port == 10250:\n'
+                '            yield Cause(f"spec.ports[{number}]", INVALID, "the kubelet '
+                'uses this port")\n'
+                "    yield from _ports(spec.ports)"
+            ),
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,26 @@
+"""U117194: PreEnqueue plugins do not run for a pod that comes from the backoff queue."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U117194",
+    name="backoff-skips-pre-enqueue",
+    title="PreEnqueue plugins do not run for a pod that comes from the backoff queue.",
+    source="kubernetes/kubernetes pull 117194",
+    model="kube",
+    breaks=(),
+    faults="a custom PreEnqueue plugin rejects a pod that is in backoff",
+    edits=(
+        SourceEdit(
+            "wavetank.model.scheduler.scheduler",
+            "schedule",
+            "queue.is_held_back(profile, pod)",
+            (
+                "(queue.is_held_back(profile, pod) and not queue.backoff_left(memory, "
+                "key, view.now))"
+            ),
+        ),
+    ),
+    is_benchmark=True,
+)

@@ -1,0 +1,23 @@
+"""U130333: The Job controller creates a pod for a Job that it has just finished."""
+
+from wavetank.defects.defect import Defect
+from wavetank.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U130333",
+    name="finished-job-creates-pod",
+    title="The Job controller creates a pod for a Job that it has just finished.",
+    source="kubernetes/kubernetes pull 130333",
+    model="kube",
+    breaks=(),
+    faults="the Job cache lags behind the pod cache",
+    edits=(
+        SourceEdit(
+            "wavetank.model.controllers.job.controller",
+            "_track",
+            "yield from remember(uid, has_ended=True)",
+            "pass",
+        ),
+    ),
+    is_benchmark=True,
+)
