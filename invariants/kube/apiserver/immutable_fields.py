@@ -53,6 +53,9 @@ def _same_containers(old: Any, new: Any) -> bool:
 _CONTAINERS = FieldRule("are immutable except for images and resources", _same_containers)
 _UNLESS_GATED = IMMUTABLE.unless(lambda event: field_of(event.before.spec, "schedulingGates"))
 _UNLESS_MUTABLE = IMMUTABLE.unless(lambda event: not event.before.immutable)
+_VOLUME_MODE = FieldRule(  # a provisioned volume is stored without its default
+    "is immutable", lambda old, new: (old or "Filesystem") == (new or "Filesystem")
+)
 _PRIMARY = FieldRule(
     "keeps its first entry", lambda old, new: not (old and new) or old[0] == new[0]
 )
@@ -110,7 +113,8 @@ VALIDATED: Mapping[str, FieldRules] = {
     "Secret": {"type": IMMUTABLE, "immutable": _UNLESS_MUTABLE, "data": _UNLESS_MUTABLE},
     "PersistentVolume": {
         "spec": {
-            **_immutable("volumeMode hostPath local nfs"),
+            **_immutable("hostPath local nfs"),
+            "volumeMode": _VOLUME_MODE,
             "csi": {
                 **_immutable("driver volumeHandle readOnly fsType volumeAttributes"),
                 **_immutable("controllerPublishSecretRef nodeStageSecretRef"),
