@@ -1,14 +1,13 @@
 """Bugs that ``KubeMachine`` finds: ``python benchmarks/machine_detection.py SECONDS SEED BUG...``.
 
-A BUG is a defect's ID, or a half of ``unprepared.csv``: ``development`` or ``blind``. Each gets a
-new pytest process in an empty folder, with SECONDS of CPU time including its start. The machine has
-its default settings, except for an unlimited ``max_examples``, and stops at the first violation
-without shrinking. A violation that also occurs without the bug is a false alarm.
+A BUG is a defect's ID. Each gets a new pytest process in an empty folder, with SECONDS of CPU time
+including its start. The machine has its default settings, except for an unlimited ``max_examples``,
+and stops at the first violation without shrinking. A violation that also occurs without the
+bug is a false alarm.
 """
 
 from __future__ import annotations
 
-import csv
 import os
 import resource
 import signal
@@ -76,19 +75,11 @@ def search(defect: str, seconds: int, seed: str) -> str:
     return "missed"
 
 
-def defects_named(names: list[str]) -> list[str]:
-    """Replace the name of a half with the IDs of its bugs."""
-    with Path(__file__).with_name("unprepared.csv").open(encoding="utf-8") as file:
-        rows = list(csv.DictReader(file))
-    halves = {name: [row["id"] for row in rows if row["half"] == name] for name in names}
-    return [defect for name in names for defect in halves[name] or [name]]
-
-
 if __name__ == "__main__":
     if len(sys.argv) < 4 or not all(map(str.isdecimal, sys.argv[1:3])):
         sys.exit(__doc__)
     results = []
-    for each in defects_named(sys.argv[3:]):
+    for each in sys.argv[3:]:
         results.append(search(each, int(sys.argv[1]), sys.argv[2]))
         print(f"{each}: {results[-1]}", flush=True)
     print(f"found {sum(each.startswith('found') for each in results)} of {len(results)}")
