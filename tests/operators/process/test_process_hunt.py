@@ -82,7 +82,8 @@ def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys)
 
 @pytest.mark.slow
 def test_the_fixed_operator_raises_no_alarm(capsys):
-    options = [*BARE, "--patience", "0.5", "--runs", "4", "--no-save", "--format", "json"]
+    """The patience must outlast its resync of one second, which restores a deleted child."""
+    options = [*BARE, "--patience", "3", "--runs", "4", "--no-save", "--format", "json"]
     assert main(["hunt", MANIFESTS, *options, "--operator", "--", *QUEUES, "--fixed"]) == 0
     result = json.loads(capsys.readouterr().out)
     assert (result["counterexamples"], result["undecided"]) == ([], 0)
