@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.cli.hunt import report_hunt
+from wavetank.cli.hunt_report import report_hunt
 from wavetank.hunts import parallel
 from wavetank.hunts.dask_pool import DaskPool
 from wavetank.hunts.hunt import HuntProgress

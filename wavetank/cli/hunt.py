@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import argparse
 import gc
-import json
 import sys
-from collections import Counter
 from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from attrs import asdict, evolve
+from attrs import evolve
 
-from wavetank.cli.counterexamples import harm_to_json, print_counterexample, print_harm
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
+from wavetank.cli.hunt_report import format_no_findings, report_hunt
 from wavetank.cli.operator import hunt_operator
 from wavetank.cli.operator_process import add_process_options, has_command, hunt_process
 from wavetank.cli.options import (
@@ -37,52 +35,30 @@ from wavetank.cli.options import (
     restrictions_of,
     trace_folder_of,
     warn,
-    warn_if_unsaved,
     warn_of_unused_extensions,
 )
 from wavetank.cli.options import MAX_JOBS as MAX_JOBS
 from wavetank.cli.real_hunt import add_real_options, hunt_real
 from wavetank.cli.terminal import (
     is_quiet,
-    is_verbose,
-    print_detail,
-    print_line,
-    print_result,
     progress,
-    status,
 )
 from wavetank.cli.tour import TOUR_TRACES, run_tour
-from wavetank.conditions.report import ConditionReport, format_components, format_gaps
 from wavetank.drivers.corpus import read_corpus, write_corpus
-from wavetank.explore.bounds import action_labels
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
 from wavetank.hunts.coverage import ReachedConditions, report_coverage
-from wavetank.hunts.harm import Harm, search_for_harm
-from wavetank.hunts.hunt import HuntProgress, HuntResult
+from wavetank.hunts.hunt import HuntProgress
 from wavetank.hunts.request import HuntRequest
-from wavetank.invariants.invariant import Kind
-from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import invariant_keys, name_list_keys
-from wavetank.proofs.refinement import format_tally, is_refinement, summarize
 from wavetank.report.hunt_summary import (
-    covered_as_json,
-    format_covered,
     format_hunt_summary,
-    format_incomplete_shrinks,
-    format_unchanged_fields,
-    format_unreached_targets,
-    format_unused_actions,
-    hunt_exit_code,
 )
 from wavetank.support.bundled_files import is_existing_path
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.support.input_warnings import report_warning
-from wavetank.traces.replay import level_of
-from wavetank.traces.saving import ProvisionalTraces, SaveResult, save_traces, why_not_writable
-from wavetank.variants.renamed import released_variant
+from wavetank.traces.saving import ProvisionalTraces, why_not_writable
 from wavetank.variants.restrictions import parse_names
-from wavetank.worlds import DEFAULT_WORLD, layer_named, world_named, world_names
+from wavetank.worlds import DEFAULT_WORLD, world_named, world_names
 
 if TYPE_CHECKING:
     from wavetank.hunts.parallel import TaskPool
@@ -112,9 +88,6 @@ injected bug, 3 if a bug was missed.
 SHORT_HUNT_SECONDS = 5
 SHORT_HUNT_STEPS = 20_000
 """Limits up to which a hunt stays in one process by default."""
-
-MAX_LISTED_COMPONENTS = 5
-"""With more components than this, ``--coverage`` lists unreached conditions only with ``-v``."""
 
 MODEL_HUNT_OPTIONS = (
     *("model", "defect", "invariant", "variant", "plain", "findings", "samples", "driver"),
@@ -331,7 +304,7 @@ def run(options: argparse.Namespace) -> int:
         result, folder, as_json=as_json, coverage=coverage, shows_harm=order.shows_harm
     )
     if html is not None:
-        summary = (*_format_no_findings(result), format_hunt_summary(result, ()))
+        summary = (*format_no_findings(result), format_hunt_summary(result, ()))
         write_html_report(html, "hunt", summary, result.traces)
     return code
 
@@ -424,151 +397,4 @@ def _request_arguments(options: argparse.Namespace) -> dict[str, Any]:
         "refine": options.refine,
         "hints": not options.no_hints,
         "coverage": options.coverage is not None,
-    }
-
-
-def report_hunt(
-    result: HuntResult,
-    folder: Path | None,
-    *,
-    as_json: bool,
-    coverage: ConditionReport | None = None,
-    shows_harm: bool = False,
-) -> int:
-    """Print a hunt's result, save its traces and return the exit code."""
-    kept = save_traces(result.traces, folder)
-    harms = _search_for_harms(result, folder, shows_harm)
-    combinations, table = _combinations(result) if coverage is not None else ([], [])
-    if as_json:
-        more = (
-            {}
-            if coverage is None
-            else {"coverage": asdict(coverage) | {"combinations": combinations}}
-        )
-        print(json.dumps(_to_json(result, kept, harms) | more, indent=2))
-    else:
-        for cause, path, harm in zip(result.causes, kept.paths, harms, strict=True):
-            notes = [f"variant: {cause.variant}"] if cause.variant else []
-            if cause.times > 1:
-                pattern = ", ".join(cause.pattern) or "none"
-                notes.append(f"found {cause.times} times; actions in common: {pattern}")
-            print_counterexample(cause.trace, path, notes)
-            if harm is not None:
-                print_harm(harm)
-        for line in (*_format_no_findings(result), *format_incomplete_shrinks(result)):
-            print_line(line)
-        for line in table:
-            print_line(line)
-        if coverage is not None:
-            _print_coverage(coverage)
-        if result.kinds and is_verbose():
-            labels = action_labels(layer_named(result.layer))
-            counts = (f"{labels.get(n, n)} {c:,}" for n, c in Counter(result.kinds).most_common())
-            print_detail(f"steps by action: {', '.join(counts)}")
-        print_detail(f"speed: {result.steps_a_second:,.0f} steps/s, including shrinking")
-        print_result(format_hunt_summary(result, kept.saved))
-    warn_if_unsaved(kept)
-    return hunt_exit_code(result)
-
-
-def _search_for_harms(
-    result: HuntResult, folder: Path | None, is_wanted: bool
-) -> list[Harm | None]:
-    """Search on from each failed reference check, and save what is found."""
-    if not is_wanted or result.interrupted or not result.traces:
-        return [None] * len(result.traces)
-    with status("searching for a violated guarantee"):
-        return [harm and harm.saved_in(folder) for harm in map(search_for_harm, result.traces)]
-
-
-def _combinations(result: HuntResult) -> tuple[list[dict[str, Any]], list[str]]:
-    """Return the coverage of combinations, as JSON data and as the lines of a table."""
-    if result.scenarios is None:
-        return [], []
-    from wavetank.scenarios.combination_report import combination_report, format_combinations
-
-    rows = combination_report(result.scenarios.combinations)
-    return [asdict(row) for row in rows], format_combinations(rows)
-
-
-def _print_coverage(coverage: ConditionReport) -> None:
-    """Print the table, and the unreached conditions if they were asked for or are few."""
-    lists_gaps = is_verbose() or len(coverage.components) <= MAX_LISTED_COMPONENTS
-    hint = "`--coverage COMPONENT` lists the conditions that were not reached."
-    text = f"{format_components(coverage)}\n{format_gaps(coverage) if lists_gaps else hint}"
-    for line in text.splitlines():
-        print_line(line)
-
-
-def _format_no_findings(result: HuntResult) -> list[str]:
-    """Return the lines to print when nothing was found. Only a complete hunt reports "held"."""
-    if result.traces:
-        return []
-    invariants = [
-        inv
-        for inv in result.invariants
-        if inv.kind is not Kind.SOMETIMES and not is_refinement(inv)
-    ]
-    number = format_count(len(invariants), "invariant")
-    if result.interrupted:
-        first = f"Interrupted: none of {number} was violated until then."
-    elif not result.episodes:
-        first = "No run was completed within the time limit; try a larger --timeout."
-    elif result.why_untested:
-        first = f"Nothing was checked: {result.why_untested}."
-    elif result.is_missed:
-        first = (
-            f"{result.defect} violated none of {number} within the limit; "
-            "try a larger --timeout or another --seed."
-        )
-    elif result.left_out:
-        first = f"Some manifests were not simulated. For the rest, {number} held in every run."
-    elif result.refinement and not invariants:
-        first = "No refinement failure in the covered steps."
-    else:
-        first = f"{number} held in every run."
-    return [
-        first,
-        *format_covered(result),
-        *format_tally(result.refinement),
-        *format_unreached_targets(result, names=is_verbose()),
-        *format_unchanged_fields(result),
-        *(format_unused_actions(result) if result.kinds else []),
-    ]
-
-
-def _to_json(result: HuntResult, kept: SaveResult, harms: list[Harm | None]) -> dict[str, Any]:
-    return {
-        "world": result.layer,
-        "defect": result.defect,
-        "seed": result.seed,
-        "runs": result.episodes,
-        "steps": result.steps,
-        "small_steps": result.small_steps,
-        "seconds": round(result.seconds, 3),
-        "actions": result.kinds,
-        **name_list_keys("never_reached", "unreached_targets", result.unreached),
-        **covered_as_json(result),
-        "never_changed": list(result.unchanged),
-        "interrupted": result.interrupted,
-        **({"untested": result.why_untested} if result.why_untested else {}),
-        "left_out": list(result.left_out),
-        **({"refinement": summarize(result.refinement)} if result.refinement else {}),
-        "counterexamples": [
-            {
-                **invariant_keys(trace.invariant),
-                "level": level_of(trace).value,
-                "verdict": trace.verdict,
-                "evidence": list(trace.evidence),
-                "steps": len(trace.actions),
-                "story": [action.sentence() for action in trace.actions],
-                "pattern": list(cause.pattern),
-                "times": cause.times,
-                "variant": released_variant(result.layer, cause.variant),
-                "variant_name": cause.variant,
-                "harm": harm and harm_to_json(harm),
-            }
-            for cause, trace, harm in zip(result.causes, result.traces, harms, strict=True)
-        ],
-        "saved": [str(path) for path in kept.saved],
     }

@@ -41,7 +41,7 @@ def hpa_eventually_reports_able_to_scale(plane: ControlPlane) -> Iterator[str]:
 def hpa_generation_counts_spec_changes(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
-    """An autoscaler's generation grows with its spec, so that a client can tell an old status."""
+    """An autoscaler's generation grows with its spec, so that clients can detect a stale status."""
     for event, was, now in updated_objects(observed):
         if was.spec != now.spec and was.metadata.generation == now.metadata.generation:
             yield f"{event.sentence()}: the spec changed, but metadata.generation did not"

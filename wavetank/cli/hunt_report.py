@@ -1,0 +1,194 @@
+"""Prints the result of ``wavetank hunt``, as text or JSON."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+from attrs import asdict
+
+from wavetank.cli.counterexamples import harm_to_json, print_counterexample, print_harm
+from wavetank.cli.options import (
+    warn_if_unsaved,
+)
+from wavetank.cli.terminal import (
+    is_verbose,
+    print_detail,
+    print_line,
+    print_result,
+    status,
+)
+from wavetank.conditions.report import ConditionReport, format_components, format_gaps
+from wavetank.explore.bounds import action_labels
+from wavetank.hunts.harm import Harm, search_for_harm
+from wavetank.hunts.hunt import HuntResult
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.renamed import invariant_keys, name_list_keys
+from wavetank.proofs.refinement import format_tally, is_refinement, summarize
+from wavetank.report.hunt_summary import (
+    covered_as_json,
+    format_covered,
+    format_hunt_summary,
+    format_incomplete_shrinks,
+    format_unchanged_fields,
+    format_unreached_targets,
+    format_unused_actions,
+    hunt_exit_code,
+)
+from wavetank.traces.replay import level_of
+from wavetank.traces.saving import SaveResult, save_traces
+from wavetank.variants.renamed import released_variant
+from wavetank.worlds import layer_named
+
+MAX_LISTED_COMPONENTS = 5
+"""With more components than this, ``--coverage`` lists unreached conditions only with ``-v``."""
+
+
+def report_hunt(
+    result: HuntResult,
+    folder: Path | None,
+    *,
+    as_json: bool,
+    coverage: ConditionReport | None = None,
+    shows_harm: bool = False,
+) -> int:
+    """Print a hunt's result, save its traces and return the exit code."""
+    kept = save_traces(result.traces, folder)
+    harms = _search_for_harms(result, folder, shows_harm)
+    combinations, table = _combinations(result) if coverage is not None else ([], [])
+    if as_json:
+        more = (
+            {}
+            if coverage is None
+            else {"coverage": asdict(coverage) | {"combinations": combinations}}
+        )
+        print(json.dumps(_to_json(result, kept, harms) | more, indent=2))
+    else:
+        for cause, path, harm in zip(result.causes, kept.paths, harms, strict=True):
+            notes = [f"variant: {cause.variant}"] if cause.variant else []
+            if cause.times > 1:
+                pattern = ", ".join(cause.pattern) or "none"
+                notes.append(f"found {cause.times} times; actions in common: {pattern}")
+            print_counterexample(cause.trace, path, notes)
+            if harm is not None:
+                print_harm(harm)
+        for line in (*format_no_findings(result), *format_incomplete_shrinks(result)):
+            print_line(line)
+        for line in table:
+            print_line(line)
+        if coverage is not None:
+            _print_coverage(coverage)
+        if result.kinds and is_verbose():
+            labels = action_labels(layer_named(result.layer))
+            counts = (f"{labels.get(n, n)} {c:,}" for n, c in Counter(result.kinds).most_common())
+            print_detail(f"steps by action: {', '.join(counts)}")
+        print_detail(f"speed: {result.steps_a_second:,.0f} steps/s, including shrinking")
+        print_result(format_hunt_summary(result, kept.saved))
+    warn_if_unsaved(kept)
+    return hunt_exit_code(result)
+
+
+def _search_for_harms(
+    result: HuntResult, folder: Path | None, is_wanted: bool
+) -> list[Harm | None]:
+    """Search on from each failed reference check, and save what is found."""
+    if not is_wanted or result.interrupted or not result.traces:
+        return [None] * len(result.traces)
+    with status("searching for a violated guarantee"):
+        return [harm and harm.saved_in(folder) for harm in map(search_for_harm, result.traces)]
+
+
+def _combinations(result: HuntResult) -> tuple[list[dict[str, Any]], list[str]]:
+    """Return the coverage of combinations, as JSON data and as the lines of a table."""
+    if result.scenarios is None:
+        return [], []
+    from wavetank.scenarios.combination_report import combination_report, format_combinations
+
+    rows = combination_report(result.scenarios.combinations)
+    return [asdict(row) for row in rows], format_combinations(rows)
+
+
+def _print_coverage(coverage: ConditionReport) -> None:
+    """Print the table, and the unreached conditions if they were asked for or are few."""
+    lists_gaps = is_verbose() or len(coverage.components) <= MAX_LISTED_COMPONENTS
+    hint = "`--coverage COMPONENT` lists the conditions that were not reached."
+    text = f"{format_components(coverage)}\n{format_gaps(coverage) if lists_gaps else hint}"
+    for line in text.splitlines():
+        print_line(line)
+
+
+def format_no_findings(result: HuntResult) -> list[str]:
+    """Return the lines to print when nothing was found. Only a complete hunt reports "held"."""
+    if result.traces:
+        return []
+    invariants = [
+        inv
+        for inv in result.invariants
+        if inv.kind is not Kind.SOMETIMES and not is_refinement(inv)
+    ]
+    number = format_count(len(invariants), "invariant")
+    if result.interrupted:
+        first = f"Interrupted: none of {number} was violated until then."
+    elif not result.episodes:
+        first = "No run was completed within the time limit; try a larger --timeout."
+    elif result.why_untested:
+        first = f"Nothing was checked: {result.why_untested}."
+    elif result.is_missed:
+        first = (
+            f"{result.defect} violated none of {number} within the limit; "
+            "try a larger --timeout or another --seed."
+        )
+    elif result.left_out:
+        first = f"Some manifests were not simulated. For the rest, {number} held in every run."
+    elif result.refinement and not invariants:
+        first = "No refinement failure in the covered steps."
+    else:
+        first = f"{number} held in every run."
+    return [
+        first,
+        *format_covered(result),
+        *format_tally(result.refinement),
+        *format_unreached_targets(result, names=is_verbose()),
+        *format_unchanged_fields(result),
+        *(format_unused_actions(result) if result.kinds else []),
+    ]
+
+
+def _to_json(result: HuntResult, kept: SaveResult, harms: list[Harm | None]) -> dict[str, Any]:
+    return {
+        "world": result.layer,
+        "defect": result.defect,
+        "seed": result.seed,
+        "runs": result.episodes,
+        "steps": result.steps,
+        "small_steps": result.small_steps,
+        "seconds": round(result.seconds, 3),
+        "actions": result.kinds,
+        **name_list_keys("never_reached", "unreached_targets", result.unreached),
+        **covered_as_json(result),
+        "never_changed": list(result.unchanged),
+        "interrupted": result.interrupted,
+        **({"untested": result.why_untested} if result.why_untested else {}),
+        "left_out": list(result.left_out),
+        **({"refinement": summarize(result.refinement)} if result.refinement else {}),
+        "counterexamples": [
+            {
+                **invariant_keys(trace.invariant),
+                "level": level_of(trace).value,
+                "verdict": trace.verdict,
+                "evidence": list(trace.evidence),
+                "steps": len(trace.actions),
+                "story": [action.sentence() for action in trace.actions],
+                "pattern": list(cause.pattern),
+                "times": cause.times,
+                "variant": released_variant(result.layer, cause.variant),
+                "variant_name": cause.variant,
+                "harm": harm and harm_to_json(harm),
+            }
+            for cause, trace, harm in zip(result.causes, result.traces, harms, strict=True)
+        ],
+        "saved": [str(path) for path in kept.saved],
+    }
