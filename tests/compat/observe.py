@@ -17,7 +17,7 @@ def key_paths(data, path="$"):
     return set()
 
 
-def hunted_actions(world, driver, seed, steps, defect=None):
+def hunted_actions(world, driver, seed, steps, defect=None, generates=True):
     """Run a hunt, and return the number of its actions and a digest of them in order."""
     from wavetank.hunts.hunt import HuntOptions, hunt
     from wavetank.hunts.request import HuntRequest
@@ -29,8 +29,9 @@ def hunted_actions(world, driver, seed, steps, defect=None):
     def record(run):
         runs.append([[order.layer.name_of(action), to_json_data(action)] for action in run.actions])
 
+    swarm = order.swarm if generates else None
     ground = HuntOptions(
-        order.variants, order.names, order.swarm, driver=driver, shrinks=False, on_run=record
+        order.variants, order.names, swarm, driver=driver, shrinks=False, on_run=record
     )
     hunt(
         order.layer,

@@ -9,6 +9,9 @@ from wavetank.defects.source_edit import SourceEdit, apply_edits
 OLD_REQUEUE = SourceEdit("wavetank.model.client.life", "due", " if key not in process.muted", "")
 """That release requeued an owner when its expectations expired, which enabled other actions."""
 
+OF_THIRD_RELEASE = {("kube", "walk", 3, 3000): {"actions": 3619, "digest": "3b431f427bf14e76"}}
+"""Hunts that the new invariants of release 3644b9e3 changed, as that release makes them."""
+
 
 def is_quick(world, driver, seed, steps, defect=None):
     return seed == 0 and not defect and driver == "walk"
@@ -25,6 +28,8 @@ def is_quick(world, driver, seed, steps, defect=None):
     ids=lambda row: "-".join(map(str, row["hunt"].values())),
 )
 def test_a_seed_makes_the_same_actions(old):
-    with apply_edits([OLD_REQUEUE]):
-        found = hunted_actions(**old["hunt"])
-    assert found == {"actions": old["actions"], "digest": old["digest"]}
+    hunt = old["hunt"]
+    with apply_edits([OLD_REQUEUE]):  # that release generated no configurations of `network`
+        found = hunted_actions(**hunt, generates=hunt["world"] != "network")
+    expected = OF_THIRD_RELEASE.get(tuple(hunt.values()), old)
+    assert found == {"actions": expected["actions"], "digest": expected["digest"]}
