@@ -10,6 +10,8 @@ from collections.abc import Iterable
 from enum import Enum, auto
 from typing import Any, NamedTuple
 
+from wavetank.model.apiserver.denial import Denial, Policy
+from wavetank.model.apiserver.requests import Response
 from wavetank.model.services.outcome import LOST, Called, Requested
 
 
@@ -18,10 +20,19 @@ class Reason(Enum):
 
     REJECTED = auto()  # by the API server
     QUOTA = auto()
+    QUOTA_EXCEEDED = auto()
+    QUOTA_UNSPECIFIED = auto()  # a container lacks a request or limit that a quota requires
+    LIMITS = auto()  # requests or limits are invalid, or outside a LimitRange
     POD_SECURITY = auto()
     UNSCHEDULABLE = auto()
     AFFINITY = auto()
     SPREAD = auto()
+    ANTI_AFFINITY = auto()
+    NO_CAPACITY = auto()
+    POOL_LIMIT = auto()
+    ATTACH_LIMIT = auto()
+    VOLUME_INACCESSIBLE = auto()
+    ORDERED_READY = auto()
     CLAIM_MISSING = auto()
     CLAIM_UNBOUND = auto()
     NOT_ATTACHED = auto()
@@ -45,12 +56,14 @@ class Facts(NamedTuple):
     - ``reasons``: the causes that it gives.
     - ``objects``: kind and key of other objects that it names.
     - ``details``: a value of a type that its producer defines.
+    - ``names``: the bare names that it gives: of a container, a resource or a Kubernetes reason.
     """
 
     about: str = ""
     reasons: frozenset[Reason] = frozenset()
     objects: tuple[str, ...] = ()
     details: Any = None
+    names: tuple[str, ...] = ()
 
 
 class Statement(str):
@@ -65,10 +78,20 @@ def state(
     about: str = "",
     objects: Iterable[str] = (),
     details: Any = None,
+    names: Iterable[str] = (),
 ) -> str:
     """Return the message with these facts. A reason of None is ignored."""
     statement = Statement(message)
-    statement.facts = Facts(about, frozenset(filter(None, reasons)), tuple(objects), details)
+    statement.facts = Facts(
+        about, frozenset(filter(None, reasons)), tuple(objects), details, tuple(names)
+    )
+    return statement
+
+
+def restate(message: str, original: str) -> str:
+    """Return the message with the facts of the original."""
+    statement = Statement(message)
+    statement.facts = facts_of(original)
     return statement
 
 
@@ -80,6 +103,23 @@ def facts_of(message: str) -> Facts:
 def reasons_in(messages: Iterable[str]) -> frozenset[Reason]:
     """Return all reasons that the messages give."""
     return frozenset(reason for each in messages for reason in facts_of(each).reasons)
+
+
+_POLICY_REASONS = {
+    Policy.LIMIT_RANGE: (Reason.LIMITS,),
+    Policy.POD_SECURITY: (Reason.POD_SECURITY,),
+    Policy.QUOTA_LIMIT: (Reason.QUOTA, Reason.QUOTA_EXCEEDED),
+    Policy.QUOTA_FIELDS: (Reason.QUOTA, Reason.QUOTA_UNSPECIFIED),
+    Policy.QUOTA_STATUS: (Reason.QUOTA,),
+}
+
+
+def state_rejection(response: Response, message: str = "", details: Any = None) -> str:
+    """Return the message, by default the API server's explanation, with a rejection's facts."""
+    denial = response.denial or Denial(response.message)
+    reasons = [Reason.REJECTED, *_POLICY_REASONS.get(denial.policy, ())]
+    reasons += (Reason.LIMITS for each in response.causes if ".resources" in each.field)
+    return state(message or denial.why, *reasons, details=details, names=denial.names)
 
 
 def describe_failed_request(seen: Requested | Called) -> str:

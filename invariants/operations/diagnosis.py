@@ -18,6 +18,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
     state,
+    state_rejection,
 )
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.causes import Cause
@@ -33,7 +34,7 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.start import binds_claims
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.references import in_volumes
+from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
 from wavetank.model.sorts import Uid
 
 MAX_NODE_POD_PAIRS = 50_000
@@ -44,9 +45,6 @@ REJECTION_PREFIX = "the API server rejects"
 """The start of the message that reports a rejected create request."""
 
 RejectionsByWorkload = FrozenMap[Uid, str]
-
-_ADMISSION_PLUGINS = {"quota": Reason.QUOTA, "PodSecurity": Reason.POD_SECURITY}
-"""A Status does not name the plugin that forbade a request, so clients go by its message."""
 
 _FILTERS = {
     AFFINITY_NOT_MET: Reason.AFFINITY,
@@ -65,10 +63,7 @@ class Rejection(NamedTuple):
 
 def describe_rejection(text: str, kind: str, response: Response) -> str:
     """Return the text with the facts of the API server's response."""
-    message = str(response.message)
-    plugins = (reason for word, reason in _ADMISSION_PLUGINS.items() if word in message)
-    details = Rejection(kind, message, tuple(response.causes))
-    return state(text, Reason.REJECTED, *(plugins if response.code == 403 else ()), details=details)
+    return state_rejection(response, text, Rejection(kind, response.message, response.causes))
 
 
 @ghost("operations", start=lambda plane: RejectionsByWorkload(), sees=(Answered,))
@@ -123,19 +118,28 @@ def _explain_unready(plane: ControlPlane, pod: Pod) -> str:
         waiting = status.state.waiting
         if waiting is not None and waiting.rest.get("message"):
             text = f"pod {key_of(pod)} is waiting: {waiting.reason}: {waiting.rest['message']}"
-            return state(text, _reason_for_waiting(plane, pod, waiting.reason))
+            reason = _reason_for_waiting(plane, pod, waiting.reason)
+            absent = _absent_references(plane, pod) if reason is Reason.CONFIG_MISSING else ()
+            return state(text, reason, names=(waiting.reason, *absent))
     return state(f"pod {key_of(pod)} has started but is not ready", Reason.NOT_READY)
+
+
+def _is_absent(plane: ControlPlane, reference: Reference) -> bool:
+    is_needed = not reference.optional and reference.name not in plane.config.granted
+    return is_needed and plane.stored_object(reference.kind, reference.key) is None
+
+
+def _absent_references(plane: ControlPlane, pod: Pod) -> list[str]:
+    """Return the names of the ConfigMaps and Secrets that the pod needs, and that do not exist."""
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    needed = (*in_volumes(pod), *(e for each in containers for e in in_environment(pod, each)))
+    return [each.key.rpartition("/")[2] for each in needed if _is_absent(plane, each)]
 
 
 def _reason_for_waiting(plane: ControlPlane, pod: Pod, reason: str) -> Reason | None:
     if reason not in ("ContainerCreating", "PodInitializing"):
         return Reason.CONFIG_MISSING if reason == "CreateContainerConfigError" else None
-    lacks_files = any(
-        not each.optional
-        and each.name not in plane.config.granted
-        and plane.stored_object(each.kind, each.key) is None
-        for each in in_volumes(pod)
-    )
+    lacks_files = any(_is_absent(plane, each) for each in in_volumes(pod))
     return Reason.NOT_ATTACHED if any(claims_of(pod)) and not lacks_files else Reason.CONFIG_MISSING
 
 

@@ -22,6 +22,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import (
     describe_failed_request,
+    state,
 )
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import Job
@@ -98,9 +99,10 @@ def webhook_service_has_ready_pod(plane: ControlPlane) -> Iterator[str]:
             service = plane.object("Service", key)
             ports = [p.name for p in service.spec.ports if p.port == number] if service else []
             if not any((to["namespace"], to["name"], port) in served for port in ports):
-                yield (
+                yield state(
                     f"failed calling webhook {hook['name']}: no ready pod serves port {number} of "
-                    f"Service {key}"
+                    f"Service {key}",
+                    names=[hook["name"]],
                 )
 
 

@@ -43,7 +43,7 @@ def job_eventually_completes(plane: ControlPlane) -> Iterator[str]:
         if "Complete" in reasons:
             continue
         if failure := reasons.get("Failed") or reasons.get("FailureTarget"):
-            yield f"Job {key_of(job)} fails: {failure}"
+            yield state(f"Job {key_of(job)} fails: {failure}", names=[failure])
         else:
             yield f"Job {key_of(job)} does not complete"
         pods = [pod for pod in plane.objects(Pod.kind) if _belongs_to_job(pod)]
@@ -52,11 +52,13 @@ def job_eventually_completes(plane: ControlPlane) -> Iterator[str]:
 
 def _explain_unfinished(pod: Pod) -> Iterator[str]:
     if pod.status.reason:
-        yield f"pod {key_of(pod)} fails: {pod.status.reason}"
+        yield state(f"pod {key_of(pod)} fails: {pod.status.reason}", names=[pod.status.reason])
     for status in container_statuses_of(pod):
         end = status.state.terminated or status.last_state.terminated
         if end is not None and end.reason == "OOMKilled":
-            yield f"container {status.name} of pod {key_of(pod)} is OOMKilled"
+            yield state(
+                f"container {status.name} of pod {key_of(pod)} is OOMKilled", names=[end.reason]
+            )
     statuses = pod.status.container_statuses
     ended = [each.name for each in statuses if each.state.terminated]
     for status in statuses if ended else ():
@@ -83,7 +85,10 @@ def containers_stop_gracefully(name: str, machine: Machine) -> Iterator[str]:
     for sandbox in machine.pods.values():
         for run in sandbox.containers if sandbox.state != "running" else ():
             if run.state == "ended" and run.exit_code == SIGKILL_EXIT_CODE:
-                yield f"container {run.name} of pod {sandbox.key} is killed with SIGKILL"
+                yield state(
+                    f"container {run.name} of pod {sandbox.key} is killed with SIGKILL",
+                    names=[run.name],
+                )
 
 
 @transition(

@@ -39,7 +39,7 @@ def service_drops_no_requests_during_operations(
         if service is None or seen.outcome.fate == ANSWERED or seen.outcome.is_denied:
             continue
         if next(serving_pod_keys(after, service), None) is not None:
-            yield f"Service {seen.service} drops requests"
+            yield state(f"Service {seen.service} drops requests", about=f"Service {seen.service}")
             pod = after.object(Pod.kind, seen.outcome.pod)
             is_early = pod is not None and not is_deleting(pod)
             yield state(seen.sentence(), Reason.NOT_LISTENING if is_early else None)

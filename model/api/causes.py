@@ -38,6 +38,18 @@ class GatedCause(Cause):
     """An error that a cluster with other feature gates does not report."""
 
 
+@frozen
+class UnknownFieldCause(Cause):
+    """An unknown field. ``near``: the known fields that it may misspell, closest first."""
+
+    near: tuple[str, ...] = ()
+
+
+@frozen
+class EvaluationCause(Cause):
+    """A CEL rule whose evaluation failed."""
+
+
 def join(path: str, key: str) -> str:
     """Return the path of the field ``key`` of the object at ``path``."""
     return f"{path}.{key}" if path else key
@@ -59,10 +71,15 @@ def words(value: Any) -> str:
     return text if len(text) <= 80 else f"{text[:60]}... ({len(text)} characters)"
 
 
-def nearest(word: str, known: Iterable[str]) -> str:
-    """Return a hint such as ``; did you mean 'spec'?``, or "" if no known word is close."""
+def near_words(word: str, known: Iterable[str]) -> tuple[str, ...]:
+    """Return up to three known words that are close to this one, closest first."""
     lower = {each.lower(): each for each in known}
     close = get_close_matches(word[:100].lower(), sorted(lower), n=3, cutoff=0.6)
-    if not close:
+    return tuple(lower[each] for each in close)
+
+
+def nearest(word: str, known: Iterable[str]) -> str:
+    """Return a hint such as ``; did you mean 'spec'?``, or "" if no known word is close."""
+    if not (close := near_words(word, known)):
         return ""
-    return "; did you mean " + " or ".join(repr(lower[each]) for each in close) + "?"
+    return "; did you mean " + " or ".join(map(repr, close)) + "?"

@@ -6,6 +6,7 @@ Models ``apimachinery/pkg/api/errors``: the status codes and reasons that client
 from __future__ import annotations
 
 from wavetank.model.api.causes import Cause
+from wavetank.model.apiserver.denial import Denial, Policy
 from wavetank.model.apiserver.requests import Response
 
 
@@ -25,16 +26,20 @@ def not_found(kind: str, key: str) -> Response:
     return Response(404, "NotFound", f"{kind} {key} not found")
 
 
-def forbidden(kind: str, key: str, why: str) -> Response:
+def forbidden(
+    kind: str, key: str, why: str, policy: Policy = Policy.OTHER, *names: str
+) -> Response:
     """Return 403 Forbidden: admission rejected the request."""
-    return Response(403, "Forbidden", f"{kind} {key}: {why}")
+    return Response(403, "Forbidden", f"{kind} {key}: {why}", denial=Denial(why, policy, names))
 
 
 def namespace_terminating(kind: str, name: str, namespace: str) -> Response:
     """Return 403 Forbidden for a create in a terminating namespace."""
     why = f"unable to create new content in namespace {namespace} because it is being terminated"
     cause = Cause("metadata.namespace", "NamespaceTerminating", why)
-    return Response(403, "Forbidden", f"{kind} {namespace}/{name}: {why}", causes=(cause,))
+    return Response(
+        403, "Forbidden", f"{kind} {namespace}/{name}: {why}", causes=(cause,), denial=Denial(why)
+    )
 
 
 def invalid(kind: str, key: str, causes: tuple[Cause, ...]) -> Response:

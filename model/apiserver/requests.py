@@ -16,6 +16,7 @@ from wavetank.model.api.causes import Cause
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.wire import Json, thaw
+from wavetank.model.apiserver.denial import Denial
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import NodeName, ObjectKey, Revision, Uid, Words
 from wavetank.model.values import frozen
@@ -177,6 +178,7 @@ class Response:
     - ``obj``: the object after the request, or its last state if it was removed.
     - ``resource_version``: the version of ``obj``.
     - ``causes``: the validation errors.
+    - ``denial``: what the message of a 403 states, for reports. It is no part of the state.
     """
 
     code: int = 200
@@ -185,6 +187,7 @@ class Response:
     obj: Any = None
     resource_version: Revision = 0
     causes: tuple[Cause, ...] = ()
+    denial: Denial | None = field(default=None, eq=False, repr=False)
 
     @property
     def ok(self) -> bool:

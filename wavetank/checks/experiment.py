@@ -42,7 +42,7 @@ class Experiment:
     ``objects``.
 
     - ``says``: the reason that the evidence gives if the violation has the expected cause. A
-      string is a name or a Kubernetes reason, such as ``OOMKilled``, that it must contain.
+      string is a name or a Kubernetes reason, such as ``OOMKilled``, that its facts must have.
     - ``settings``: overrides of ``KubeConfig`` fields.
     - ``without``: kind and key of a dependency that the pods are denied.
     - ``whole``: whether workloads keep all their replicas.

@@ -107,8 +107,8 @@ class ManifestFinding:
 
     Later stages decide by its structured evidence. They neither parse nor compare stories:
 
-    - ``subject``: what tells it from other findings of its type about that object, such as a port
-      or a key. By default that is ``missing``.
+    - ``subject``: what distinguishes it from other findings of its type about that object, such
+      as a port or a key. By default that is ``missing``.
     - ``missing``: kind and key of the absent object, if that is the cause.
     - ``meant``: kind and key of the object of the input that was evidently meant in its place.
     - ``supplier``: what may supply the absent object, which makes the finding a note.
@@ -168,7 +168,7 @@ class ManifestFinding:
 
     @property
     def evidence(self) -> Hashable:
-        """What tells it from another finding with the same identity."""
+        """What distinguishes it from another finding with the same identity."""
         return self.identity, self.field_path, self.missing, self.mentions, self.blames
 
     @property

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from attrs import evolve
@@ -11,10 +11,15 @@ from attrs import evolve
 from wavetank.checks.finding_types import invariant_of_finding
 from wavetank.checks.findings import ManifestFinding
 from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.invariants.invariant import declared_invariants, is_user_declared
+from wavetank.invariants.statements import (
+    facts_of,
+)
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.manifests.located_yaml import Located, SourceLocation
 from wavetank.model.same import once
+from wavetank.traces.trace import Trace
 
 STDIN_NAME = "standard input"
 """The ``file`` of a location in standard input."""
@@ -87,18 +92,36 @@ class ObjectIndex:
         return self._named.get(name)
 
     def mentioned(self, lines: Iterable[str]) -> Any:
-        """Return the first object that the messages of an arbitrary invariant name, or None."""
+        """Return the first object that the messages of a user's invariant name, or None."""
         names = (name for line in lines for name in _MENTION.findall(line))
         return next((self._named[name] for name in names if name in self._named), None)
+
+    def concerned(self, invariant: str, evidence: Sequence[str]) -> Any:
+        """Return the first object in the facts of a violation, or None.
+
+        A user's invariant yields plain text, so that is searched for the objects' names.
+        """
+        stated = (name for each in map(facts_of, evidence) for name in (each.about, *each.objects))
+        found = next(filter(None, map(self.named, stated)), None)
+        is_built_in = any(
+            each.name == invariant and not is_user_declared(each) for each in declared_invariants()
+        )
+        return found or (None if is_built_in else self.mentioned(evidence))
+
+    def _last_changed(self, trace: Trace | None) -> Any:
+        """Return the last object of the input that an action of the trace addresses, or None."""
+        actions = reversed(trace.actions if trace else ())
+        names = (f"{getattr(each, 'kind', '')} {getattr(each, 'key', '')}" for each in actions)
+        return next(filter(None, map(self.named, names)), None)
 
     def subject(self, finding: ManifestFinding) -> Any:
         """Return the object that the finding is about, or else the first that it names."""
         if finding.about in self._resources:
             return self.named(finding.about)
         found = next(filter(None, map(self.named, (finding.about, *finding.mentions))), None)
-        return found or (
-            self.mentioned(finding.story) if invariant_of_finding(finding.name) else None
-        )
+        if found or not (invariant := invariant_of_finding(finding.name)):
+            return found
+        return self.concerned(invariant, finding.story) or self._last_changed(finding.shown)
 
     def subject_name(self, finding: ManifestFinding) -> str:
         """Return the kind and key of that object, or "" if there is none."""

@@ -231,7 +231,7 @@ def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
         return True
     if kind is OperationKind.ROLLOUT and is_same and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
         return True
-    reasons, space = reasons_in(outcome.evidence), outcome.about.split()[1].partition("/")[0]
+    reasons, space = reasons_in(outcome.evidence), outcome.about.partition(" ")[2].partition("/")[0]
     if Reason.REJECTED in reasons:
         is_its_quota = Reason.QUOTA in reasons and cause.about.startswith(f"ResourceQuota {space}/")
         return cause.is_a(QUOTA_REJECTS) and (is_same or is_its_quota)

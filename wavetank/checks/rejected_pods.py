@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 from attrs import evolve
@@ -10,6 +9,7 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding, SimilarObjects
 from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, Rejection
 from wavetank.invariants.statements import (
+    Reason,
     facts_of,
 )
 from wavetank.inventory.workloads import pod_of
@@ -17,13 +17,11 @@ from wavetank.model.api.carried import within
 
 WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"
 
-_LIMITS = re.compile(r"LimitRange|usage per|limit to request|\.resources\b|\blimits?\b")
-"""Matches the messages of the LimitRanger admission plugin, which sets no Status causes."""
-
 
 def advise_on_rejection(message: str) -> str:
-    """Return the fix for a rejection. Limits are mentioned only if the API server names them."""
-    return WITHIN_LIMITS if _LIMITS.search(message) else "correct what the API server objects to"
+    """Return the fix for a rejection, by the facts of its statement."""
+    is_about_limits = facts_of(message).reasons & {Reason.LIMITS, Reason.QUOTA}
+    return WITHIN_LIMITS if is_about_limits else "correct what the API server objects to"
 
 
 def explain_rejection(finding: ManifestFinding, owner: Any = None) -> ManifestFinding:
@@ -31,15 +29,14 @@ def explain_rejection(finding: ManifestFinding, owner: Any = None) -> ManifestFi
 
     ``owner`` is the workload whose pods are rejected.
     """
-    details = (facts_of(each).details for each in finding.story)
-    rejection = next((each for each in details if isinstance(each, Rejection)), None)
+    rejection = next((e for e in finding.story if isinstance(facts_of(e).details, Rejection)), None)
     if rejection is None:
         return finding
     similar = [each for each in finding.story if isinstance(each, SimilarObjects)]
-    kind, message, causes = rejection
+    kind, message, causes = facts_of(rejection).details
     lines = [f"{each.field}: {each.message}" for each in causes]
     fields = list(dict.fromkeys(each.field for each in causes))
-    fix = advise_on_rejection(message)
+    fix = advise_on_rejection(rejection)
     if volumes := _missing_volumes(owner):
         fix = f"add {', '.join(volumes)} to the pod's volumes, or remove the mounts"
     elif fields and not all(".resources" in each for each in fields):

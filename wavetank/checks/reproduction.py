@@ -13,8 +13,7 @@ from wavetank.checks.timeline import summarize_run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.statements import (
-    Reason,
-    reasons_in,
+    facts_of,
 )
 from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
 from wavetank.model.api.batch import CronJob, Job
@@ -53,8 +52,9 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
         run.settle()
     if not run.findings or run.findings[0].invariant is not invariant:
         return cause
-    says, evidence = experiment.says, run.findings[0].evidence
-    if says not in (reasons_in(evidence) if isinstance(says, Reason) else "\n".join(evidence)):
+    facts = map(facts_of, run.findings[0].evidence)
+    stated = {fact for each in facts for fact in (*each.reasons, *each.objects, *each.names)}
+    if experiment.says and experiment.says not in stated:
         return cause
     trace = build_trace(run, None, "experiment", None)
     return evolve(cause, shown=trace, happened=summarize_run(run, with_evidence=True))

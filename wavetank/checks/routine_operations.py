@@ -16,6 +16,7 @@ from typing import Any
 from attrs import define, evolve, field, frozen
 
 from wavetank.checks.isolated_trials import IsolatedTrial
+from wavetank.checks.locations import ObjectIndex
 from wavetank.checks.operations import (
     MAX_NODES_PER_OPERATION,
     OperationKind,
@@ -34,6 +35,7 @@ from wavetank.invariants.statements import (
     facts_of,
 )
 from wavetank.inventory.workloads import kind_and_key_of, pod_of
+from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
@@ -166,7 +168,7 @@ class _OperationRunner:
             if run.findings[0].invariant in IMPLICIT_INVARIANTS:
                 return
             self._keep(self._failures(RoutineOperation(OperationKind.REST), run, part))
-            stuck = _group_evidence(run.findings[0].evidence)
+            stuck = _group_evidence(run)
             rest = tuple(obj for obj in config.objects if kind_and_key_of(obj) not in stuck)
             if len(rest) == len(config.objects):
                 break
@@ -234,9 +236,7 @@ class _OperationRunner:
             ):
                 break
             broken = run.findings[0]
-            named = {
-                name for name in _group_evidence(broken.evidence) if name.startswith("Service ")
-            }
+            named = {name for name in _group_evidence(run) if name.startswith("Service ")}
             if named and plan.kind is not OperationKind.ROLLOUT and turn < MAX_OUTAGES:
                 base = self._without(base, named | find_single_pod_services(base.world))
                 continue
@@ -265,7 +265,7 @@ class _OperationRunner:
         small: ClusterPartition | IsolatedTrial | None,
         owner: Any = None,
     ) -> Iterator[OperationFailure]:
-        invariant, found = run.findings[0].invariant.name, _group_evidence(run.findings[0].evidence)
+        invariant, found = run.findings[0].invariant.name, _group_evidence(run)
         new = [name for name in found if self._is_new(plan.kind, invariant, name)]
         is_about_capacity = (
             invariant in CAPACITY_INVARIANTS and plan.kind is not OperationKind.FAILING
@@ -280,7 +280,7 @@ class _OperationRunner:
         trace = build_trace(run, None, "ordinary day", None, digested=is_saved)
         for name in new:
             single = Run.resume(run)
-            evidence = _group_evidence(trace.evidence)[name]
+            evidence = _group_evidence(run)[name]
             single.set_outcome((evolve(run.findings[0], evidence=evidence),), run.calm)
             yield OperationFailure(
                 plan, name, trace, evidence, summarize_run(single), owner, others
@@ -383,13 +383,13 @@ def _shrink_run(run: Run[Any]) -> Run[Any]:
     return shrunk.run if is_same else run
 
 
-def _group_evidence(evidence: Sequence[str]) -> dict[str, tuple[str, ...]]:
-    """Group lines of evidence by the kind and key of the object that they concern.
-
-    The evidence of an invariant that states no object, such as a user's, goes by its first words.
-    """
+def _group_evidence(run: Run[Any]) -> dict[str, tuple[str, ...]]:
+    """Group the evidence of a failed run by kind and key of the object that it concerns, or ""."""
     found: dict[str, tuple[str, ...]] = {}
-    name = " ".join(evidence[0].split()[:2])
+    invariant, evidence = run.findings[0].invariant.name, run.findings[0].evidence
+    if not (name := facts_of(evidence[0]).about):
+        first = ObjectIndex(Manifests(run.config.objects)).concerned(invariant, evidence[:1])
+        name = kind_and_key_of(first) if first else ""
     for line in evidence:
         name = facts_of(line).about or name
         found[name] = (*found.get(name, ()), line)

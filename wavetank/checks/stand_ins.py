@@ -1,14 +1,23 @@
-"""Restates findings for custom resources: with their names, their fields and their controllers."""
+"""Restates findings for custom resources: with their names, their fields and their controllers.
+
+The evidence of a finding is translated by exact names. Its text, which the model and the invariants
+word for built-in kinds, only passes through a glossary of those names and of the adapter's
+``terms``. Nothing is read from that text.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from attrs import evolve
 
-from wavetank.checks.findings import ManifestFinding, Severity, reword_story
-from wavetank.invariants.feasibility.problem import format_object_name
+from wavetank.checks.findings import (
+    ManifestFinding,
+    Severity,
+    reword_story,
+)
+from wavetank.checks.locations import object_index
 from wavetank.manifests import Manifests
 from wavetank.manifests.resource import StandIn
 from wavetank.manifests.unmodelled_kinds import NODE_POOL
@@ -23,61 +32,50 @@ def restate_for_custom_kinds(
     """
     pools = [each.name for each in manifests.resources if each.qualified_kind == NODE_POOL]
     for finding in findings:
-        for stand_in in manifests.stand_ins:
-            finding = _with_terms(finding, stand_in, manifests)
-        for stand_in in manifests.stand_ins:
-            finding = _renamed(finding, stand_in)
+        if manifests.stand_ins:
+            finding = _translated(finding, manifests)
         if pools and finding.about_nodes and finding.weight in (Severity.WRONG, Severity.UNDECIDED):
             remark = f"NodePool {pools[0]} may add nodes; `wavetank whatif` simulates that"
             finding = evolve(finding, story=(*finding.story, remark), weight=Severity.WARNING)
         yield finding
 
 
-def _mention(kind: str, namespace: str, name: str) -> re.Pattern[str]:
-    return re.compile(rf"\b{kind} ({re.escape(namespace)}/)?{re.escape(name)}(?![\w/-]|\.\w)")
+def _translated(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+    involved = {finding.about, *finding.mentions}
+    titles, terms = dict[str, str](), dict[str, str]()
+    for each in manifests.stand_ins:
+        resource = each.resource
+        titles[each.title] = resource.title
+        if resource.namespace == "default" or f" {resource.namespace}/" in finding.about:
+            titles[f"{each.kind} {each.name}"] = f"{resource.kind} {resource.name}"
+        if involved.intersection(_with_target(each, manifests)):
+            terms.update(each.terms)
 
-
-def _with_terms(
-    finding: ManifestFinding, stand_in: StandIn, manifests: Manifests
-) -> ManifestFinding:
-    """Replace the adapter's terms, if the finding concerns the stand-in or what it scales."""
-    namespace = stand_in.resource.namespace
-    concerned = [(stand_in.kind, stand_in.name)] + [
-        (each.spec.scale_target_ref.kind, each.spec.scale_target_ref.name)
-        for each in manifests.of_kind(stand_in.kind)
-        if each.kind == "HorizontalPodAutoscaler"
-        and (each.metadata.namespace, each.metadata.name) == (namespace, stand_in.name)
-    ]
-    involved = (finding.about, *finding.mentions)
-    if not any(f"{kind} {namespace}/{name}" in involved for kind, name in concerned):
-        return finding
-
-    def reworded(line: str) -> str:
-        for old, new in stand_in.terms:
-            line = new.join(re.split(rf"(?<!\w){re.escape(old)}(?!\w)", line))
-        return line
+    def translate(text: str) -> str:
+        return titles.get(text) or _substitute(_substitute(text, titles), terms, is_field=True)
 
     return evolve(
         finding,
-        story=reword_story(finding.story, reworded),
-        suggestion=reworded(finding.suggestion),
-        field_path=reworded(finding.field_path),
+        about=titles.get(finding.about, finding.about),
+        field_path=_substitute(finding.field_path, terms, is_field=True),
+        story=reword_story(finding.story, translate),
+        suggestion=translate(finding.suggestion),
+        happened=tuple(_substitute(line, titles) for line in finding.happened),
     )
 
 
-def _renamed(finding: ManifestFinding, stand_in: StandIn) -> ManifestFinding:
-    resource = stand_in.resource
-    mention = _mention(stand_in.kind, resource.namespace, stand_in.name)
-    short = format_object_name(resource.kind, "default", resource.name)
-    is_near = resource.namespace == "default" or f" {resource.namespace}/" in finding.about
+def _with_target(stand_in: StandIn, manifests: Manifests) -> Iterator[str]:
+    """Yield kind and key of the stand-in, and of what it scales."""
+    yield stand_in.title
+    if stand_in.kind == "HorizontalPodAutoscaler" and (
+        autoscaler := object_index(manifests).named(stand_in.title)
+    ):
+        target = autoscaler.spec.scale_target_ref
+        yield f"{target.kind} {stand_in.resource.namespace}/{target.name}"
 
-    def renamed(line: str) -> str:
-        return mention.sub(lambda m: resource.title if m[1] else short if is_near else m[0], line)
 
-    return evolve(
-        finding,
-        story=reword_story(finding.story, renamed),
-        suggestion=renamed(finding.suggestion),
-        happened=tuple(map(renamed, finding.happened)),
-        about=resource.title if finding.about == stand_in.title else finding.about,
-    )
+def _substitute(text: str, glossary: Mapping[str, str], *, is_field: bool = False) -> str:
+    """Replace whole entries, never a part of a longer name. A field may be part of a path."""
+    entries = "|".join(map(re.escape, sorted(glossary, key=len, reverse=True)))
+    pattern = rf"(?<![\w/-])(?:{entries})(?![\w/-])" + r"(?!\.\w)" * (not is_field)
+    return re.sub(pattern, lambda found: glossary[found[0]], text) if glossary else text

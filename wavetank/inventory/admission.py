@@ -19,6 +19,11 @@ from typing import Any, NamedTuple
 
 from wavetank.compat.imports import warn_deprecated
 from wavetank.invariants.feasibility import PodGroup
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+    state_rejection,
+)
 from wavetank.inventory.workloads import namespace_labels, resolve_namespace_selectors
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of, text_of, within
@@ -207,14 +212,15 @@ class Admission:
         terms = Terms(dry_run=True, admission=config.Admission(tuple(plugins)))
         admitted = self._run(chain.admitted(About(CREATE, obj), terms))
         if isinstance(admitted, Response):
-            return None, _reason_of(admitted)
+            return None, state_rejection(admitted)
         if admitted.metadata.annotations != obj.metadata.annotations:  # LimitRanger added defaults
             before = set(causes_of_sent(obj, ""))
             for cause in causes_of_sent(admitted, ""):  # such as a request above the default limit
                 if cause not in before and ".resources." in cause.field:
-                    return admitted, f"{cause.field}: {cause.message}"
+                    text = f"{cause.field}: {cause.message}"
+                    return admitted, state(text, Reason.REJECTED, Reason.LIMITS)
         response = self._run(chain.refused(About(CREATE, admitted), terms), quotas)
-        return admitted, "" if response is None else _reason_of(response)
+        return admitted, "" if response is None else state_rejection(response)
 
     def calls(self, webhook: Rest, request: About) -> bool:
         """Return whether the API server sends the request to a webhook of a configuration."""
@@ -263,11 +269,6 @@ def _as_new(pod: Pod) -> Pod:
     """Return what admission reads of a new pod like this one. It has no ephemeral containers."""
     meta = ObjectMeta("pod", pod.metadata.namespace, annotations=security_annotations(pod))
     return Pod(meta, evolve(pod.spec, rest=pod.spec.rest.discard("ephemeralContainers")))
-
-
-def _reason_of(response: Response) -> str:
-    """Return the message of a rejection without the leading kind and key."""
-    return response.message.partition(": ")[2]
 
 
 def with_admitted_fields(spec: PodSpec, admitted: PodSpec) -> PodSpec:

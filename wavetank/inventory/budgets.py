@@ -76,13 +76,17 @@ def operator_of(budget: PodDisruptionBudget) -> str:
     return next((f"{each.kind} {each.name}" for each in owners if "." in each.api_version), "")
 
 
-def describe_limit(budget: PodDisruptionBudget) -> str:
+def limits_of(budget: PodDisruptionBudget) -> dict[str, int | str]:
+    """Return the field that limits the budget's disruptions, if it has one, with its value."""
+    spec = budget.spec
+    fields = {"maxUnavailable": spec.max_unavailable, "minAvailable": spec.min_available}
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def describe_limit(budget: PodDisruptionBudget, separator: str = " ") -> str:
     """Return the budget's limit for messages, such as ``maxUnavailable 1``."""
-    if budget.spec.max_unavailable is not None:
-        return f"maxUnavailable {budget.spec.max_unavailable}"
-    if budget.spec.min_available is not None:
-        return f"minAvailable {budget.spec.min_available}"
-    return "neither minAvailable nor maxUnavailable"
+    limits = (f"{name}{separator}{value}" for name, value in limits_of(budget).items())
+    return next(limits, "neither minAvailable nor maxUnavailable")
 
 
 def is_unready(pod: Pod) -> bool:

@@ -53,6 +53,7 @@ class Call(NamedTuple):
     blocks: bool = False
     in_file: bool = False
     port_source: tuple[str, str] | None = None
+    names: tuple[str, ...] = ()  # of the variable, file or container that ``where`` describes
 
     @property
     def is_imported(self) -> bool:
@@ -106,7 +107,15 @@ def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
         where, path = f"{name} of {config_map}", f"{pod_spec_path(workload)}.volumes"
         for address in in_text(text, bare=False):
             address = Address(address.host) if address.is_implied else address
-            yield Call(workload, spec.containers[0], address, where, path, in_file=True)
+            yield Call(
+                workload,
+                spec.containers[0],
+                address,
+                where,
+                path,
+                in_file=True,
+                names=(name, config_map),
+            )
 
 
 def texts_of(secret: Secret) -> dict[str, str]:
@@ -149,7 +158,7 @@ def _in_container(
         blocks = is_init and name.startswith("WAIT_")
         for address in in_setting(name, variables):
             at = f"{path}.{fields[name]}"
-            call = Call(workload, container, address, f"variable {name}", at, blocks)
+            call = Call(workload, container, address, f"variable {name}", at, blocks, names=(name,))
             if port := _port_variable(name, address, variables):
                 where = f"variables {name} and {port}"
                 call = call._replace(port_source=(where, f"{path}.{fields[port]}"))
@@ -160,7 +169,10 @@ def _in_container(
     where = f"{'init ' * is_init}container {container.name}"
     path += ".args" if container.rest.get("args") else ".command"
     for words in commands:
-        yield from (Call(workload, container, a, where, path, blocks) for a in in_command(words))
+        yield from (
+            Call(workload, container, a, where, path, blocks, names=(container.name,))
+            for a in in_command(words)
+        )
 
 
 def _port_variable(name: str, address: Address, variables: Mapping[str, str]) -> str:

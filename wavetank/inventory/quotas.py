@@ -8,7 +8,6 @@ input is ignored.
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -17,6 +16,10 @@ from typing import Any, Self, TypeAlias
 
 from attrs import frozen
 
+from wavetank.invariants.statements import (
+    Reason,
+    facts_of,
+)
 from wavetank.inventory.admission import Admission
 from wavetank.model.api.carried import within
 from wavetank.model.api.kinds import kind_named
@@ -31,9 +34,6 @@ QuotaUsage: TypeAlias = Mapping[tuple[str, str], int]
 """Amounts by quota key and resource name, such as ``("default/team", "limits.cpu")``."""
 
 NO_USAGE: QuotaUsage = FrozenMap()
-
-_EXCEEDED = re.compile(r"requested: (\S+), used")
-_UNSPECIFIED = re.compile(r"(\S+) for: ")
 
 
 @frozen
@@ -172,9 +172,9 @@ class QuotaLedger:
             return None
         admitted = bisect_left(range(count - 1), True, key=lambda n: bool(reason_after(n)))
         message = reason_after(admitted)
-        amounts = (each for text in _EXCEEDED.findall(message) for each in text.split(","))
-        exceeded = tuple(each.partition("=")[0] for each in amounts)
-        unspecified = tuple(_UNSPECIFIED.findall(message))
+        facts = facts_of(message)
+        exceeded = facts.names if Reason.QUOTA_EXCEEDED in facts.reasons else ()
+        unspecified = facts.names if Reason.QUOTA_UNSPECIFIED in facts.reasons else ()
         return Rejection(admitted, message, quota, exceeded, unspecified, self.total_of(objects))
 
     def _evaluate(self, quota: Any, obj: Any, change: QuotaUsage) -> str:

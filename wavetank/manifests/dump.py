@@ -32,7 +32,11 @@ from wavetank.manifests.read import (
 from wavetank.manifests.repository.one_cluster import read_rendered
 from wavetank.manifests.resource import Resource
 from wavetank.manifests.unmodelled_kinds import NODE_POOL
-from wavetank.model.api.causes import REQUIRED, UNKNOWN, Cause
+from wavetank.model.api.causes import (
+    REQUIRED,
+    Cause,
+    UnknownFieldCause,
+)
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.kinds import causes_of, find_kind
 from wavetank.model.api.meta import ObjectMeta
@@ -48,7 +52,7 @@ LARGE_DUMP_CHARS = 200_000
 _PER_POD_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *SKIPPED_FIELDS})
 _KEPT_ANNOTATIONS = ("kubernetes.io/config.mirror", "karpenter.sh/do-not-disrupt")
 _OPTIONAL_IN_DUMP = re.compile(r"(\.resources\.limits|ontainers\[\d+]\.image)$")
-_MISSPELT = re.compile(r"did you mean '(allocatable|capacity|conditions|phase|status|type)'")
+_NEEDED_STATUS = {"allocatable", "capacity", "conditions", "phase", "status", "type"}
 
 
 def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
@@ -180,8 +184,8 @@ def _is_ignorable(cause: Cause) -> bool:
 
     Dumps may be trimmed, or come from a newer Kubernetes release.
     """
-    if cause.reason == UNKNOWN:
-        return cause.field.startswith("status.") and not _MISSPELT.search(cause.message)
+    if isinstance(cause, UnknownFieldCause):
+        return cause.field.startswith("status.") and _NEEDED_STATUS.isdisjoint(cause.near[:1])
     return cause.reason == REQUIRED and _OPTIONAL_IN_DUMP.search(cause.field) is not None
 
 

@@ -35,7 +35,15 @@ from wavetank.manifests.located_yaml import (
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.model.api.causes import INVALID, REQUIRED, UNKNOWN, Cause, GatedCause
+from wavetank.model.api.causes import (
+    INVALID,
+    REQUIRED,
+    UNKNOWN,
+    Cause,
+    EvaluationCause,
+    GatedCause,
+    UnknownFieldCause,
+)
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.conversion import to_kept
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -49,7 +57,6 @@ from wavetank.model.api.rows import KINDS, Kind
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.structural.patterns import unchecked_values
 from wavetank.model.api.structural.reading import read
-from wavetank.model.api.structural.rules import NO_VALUE
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import as_defined, custom_causes
 from wavetank.model.apiserver.reading import as_decoded, with_distinct_owners
@@ -333,8 +340,8 @@ def read_built_in(item: Located, place: SourceLocation) -> tuple[Any, SourceLoca
         raise place.error(f"expected a built-in kind, found {qualified_kind(item)}")
     try:
         obj, found = _read_object(row, item, place, {})
-    except BadInput as error:
-        raise BadInput(re.sub(rf"\({row.kind} \S*\)", f"({place.object})", str(error))) from None
+    except LocatedError as error:
+        raise evolve(error.place, object=place.object).error(error.problem) from None
     return obj, evolve(found, object=place.object)
 
 
@@ -421,7 +428,7 @@ def _read_object(
         data = as_decoded(data, struct)
     if struct is not None and not is_event:
         for cause in openapi.check(data, struct, strict=is_dumped):
-            if is_dumped and cause.reason == UNKNOWN and "did you mean" not in cause.message:
+            if is_dumped and isinstance(cause, UnknownFieldCause) and not cause.near:
                 continue  # written by a different Kubernetes release
             if excused is None or not excused(cause):
                 raise _located_error(cause, item, place)
@@ -471,7 +478,7 @@ def _apply_crd_schema(obj: Any, row: Kind, item: Located, place: SourceLocation)
     obj = as_defined(obj, row)
     terms = Terms(row=row, admission=Admission(rules=None if obj.metadata.uid else cel_rules()))
     for cause in custom_causes(obj, None, terms):
-        if not cause.message.startswith(NO_VALUE):  # may be a limit of our CEL evaluator
+        if not isinstance(cause, EvaluationCause):  # may be a limit of our CEL evaluator
             raise _located_error(cause, item, place)
     return obj
 

@@ -16,6 +16,10 @@ from attrs import frozen
 
 from wavetank.invariants.feasibility.problem import node_terms_of
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+    state,
+)
 from wavetank.manifests.resource import Resource
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import IS_READY, Node, NodeSpec, NodeStatus
@@ -150,8 +154,9 @@ class Karpenter:
                 if not over:
                     return node
                 limit = f"{over[0]} {format_amount(over[0], pool.limits[over[0]])}"
-                why = (
-                    why or f"another node would exceed the limits of NodePool {pool.name} ({limit})"
+                why = why or state(
+                    f"another node would exceed the limits of NodePool {pool.name} ({limit})",
+                    Reason.POOL_LIMIT,
                 )
         return why or "no NodePool's requirements, labels and taints suit the pod"
 

@@ -13,6 +13,11 @@ from copy import copy
 from itertools import chain, islice
 from typing import Any, Protocol, Self
 
+from wavetank.invariants.statements import (
+    Reason,
+    restate,
+    state,
+)
 from wavetank.inventory.new_pods import review_replacement
 from wavetank.inventory.pod_index import Owner, PodIndex
 from wavetank.inventory.volumes import bind_claim
@@ -30,7 +35,6 @@ from wavetank.model.scheduler.decision import AT_LEAST, decide
 from wavetank.model.scheduler.preemption import Preemption, best
 from wavetank.model.scheduler.profile import prepared
 from wavetank.model.scheduler.queue import is_held_back
-from wavetank.model.scheduler.refusal import explain
 from wavetank.model.scheduler.snapshot import (
     NodeInfo,
     Snapshot,
@@ -41,6 +45,7 @@ from wavetank.model.scheduler.snapshot import (
 )
 from wavetank.model.scheduler.tally import Nodes, changed
 from wavetank.whatif.result import ScheduleStep
+from wavetank.whatif.unschedulable import state_unschedulable
 
 READY_STATUS, UNREADY_STATUS, PENDING_STATUS = (
     PodStatus("Running", (Condition(READY),)),
@@ -246,9 +251,11 @@ class PlannedCluster:
         if is_held_back(facts.profile_of(pod), pod):
             return "it has scheduling gates"
         if key_of(pod) in self.replaced and (why := self._why_not_created(pod)):
-            return f"it cannot be created: {why}"
+            return restate(f"it cannot be created: {why}", why)
         first = self.waits_for(pod)
-        return first and f"its StatefulSet waits for {first} to be ready (OrderedReady)"
+        return first and state(
+            f"its StatefulSet waits for {first} to be ready (OrderedReady)", Reason.ORDERED_READY
+        )
 
     def _why_not_created(self, pod: Pod) -> str:
         """Return the API server's reason for rejecting a replacement pod, or ""."""
@@ -258,7 +265,8 @@ class PlannedCluster:
         if rejection is None:
             return ""
         if rejection.exceeded:
-            return f"exceeded quota {key_of(rejection.quota)} ({rejection.exceeded[0]})"
+            text = f"exceeded quota {key_of(rejection.quota)} ({rejection.exceeded[0]})"
+            return restate(text, rejection.message)
         return rejection.message
 
     def waits_for(self, pod: Pod) -> str:
@@ -345,10 +353,7 @@ class PlannedCluster:
         ``kubectl describe pod``.
         """
         pod = self.pending[key]
-        profile = self.facts.profile_of(pod)
-        why = self.held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)
-        if self.autoscaler and not self.held_back(pod):
-            why = "; ".join(
-                filter(None, (why.removesuffix("."), self.autoscaler.why_not(self, key)))
-            )
+        if not (why := self.held_back(pod)):
+            remark = self.autoscaler.why_not(self, key) if self.autoscaler else ""
+            why = state_unschedulable(pod, self.snapshot, self.facts.profile_of(pod), remark)
         return ScheduleStep("strand" if key in self.replaced else "wait", "", key, why)

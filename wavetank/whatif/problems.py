@@ -7,6 +7,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+    facts_of,
+)
 from wavetank.inventory.attachments import needs_attachment
 from wavetank.inventory.budgets import describe_limit
 from wavetank.inventory.pod_index import Owner, PodIndex
@@ -25,31 +29,33 @@ from wavetank.whatif.result import Blocker, ScheduleStep, abbreviate_names
 WITHIN_LIMIT_RANGE = "set requests and limits within the namespace's LimitRange"
 
 ADVICE = (
-    ("podsecurity", "correct these fields in the pod template, or lower the namespace's level"),
-    ("exceeded quota", "raise the quota: the running pods already exceed it"),
     (
-        "failed quota",
+        Reason.POD_SECURITY,
+        "correct these fields in the pod template, or lower the namespace's level",
+    ),
+    (Reason.QUOTA_EXCEEDED, "raise the quota: the running pods already exceed it"),
+    (
+        Reason.QUOTA_UNSPECIFIED,
         "set the resources that the quota requires, in the pod template or a LimitRange",
     ),
-    *((words, WITHIN_LIMIT_RANGE) for words in ("usage per", "ratio per", ".resources.")),
-    ("limits of nodepool", "raise the NodePool's spec.limits"),
-    ("cannot be created", "change the pod template so that the API server admits its pods"),
+    (Reason.LIMITS, WITHIN_LIMIT_RANGE),
+    (Reason.POOL_LIMIT, "raise the NodePool's spec.limits"),
+    (Reason.REJECTED, "change the pod template so that the API server admits its pods"),
     (
-        "topology spread",
+        Reason.SPREAD,
         "set nodeTaintsPolicy: Honor or whenUnsatisfiable: ScheduleAnyway (by default, a "
         "cordoned node still counts as a topology domain)",
     ),
     (
-        "anti-affinity",
+        Reason.ANTI_AFFINITY,
         "keep one more node than replicas, or use preferred instead of required anti-affinity",
     ),
-    ("max volume count", "add a node: the other nodes are at their volume attach limit"),
-    ("volume", "add capacity on a node that can access the pod's volume"),
-    ("insufficient", "add a node, or lower the pod's resource requests"),
-    ("orderedready", "fix that pod first, or set podManagementPolicy: Parallel"),
-    ("", "add a suitable node, or relax the pod's scheduling constraints"),
+    (Reason.ATTACH_LIMIT, "add a node: the other nodes are at their volume attach limit"),
+    (Reason.VOLUME_INACCESSIBLE, "add capacity on a node that can access the pod's volume"),
+    (Reason.NO_CAPACITY, "add a node, or lower the pod's resource requests"),
+    (Reason.ORDERED_READY, "fix that pod first, or set podManagementPolicy: Parallel"),
 )
-"""The advice for a pending pod, by the first of these phrases that its reason contains."""
+"""The advice for a pending pod, by the first of these reasons that applies."""
 
 
 def find_stranded_pods(before: PlannedCluster, after: PlannedCluster) -> dict[Owner, list[str]]:
@@ -108,16 +114,13 @@ def describe_unschedulable(cluster: PlannedCluster, pending: Iterable[str]) -> I
         title = f"cannot schedule {format_count(len(keys), 'pod')} {relation} {owner}"
         why = f"requests per pod: {requested or 'none'}"
         yield Blocker(
-            "unschedulable", str(owner), title, why, _advice_for_step(last), tuple(keys), (last,)
+            "unschedulable", str(owner), title, why, _advice_for(last.why), tuple(keys), (last,)
         )
 
 
-def _advice_for_step(last: ScheduleStep) -> str:
-    return _advice_for(last.why)
-
-
-def _advice_for(reason: str) -> str:
-    return next(advice for word, advice in ADVICE if word in reason.lower())
+def _advice_for(statement: str) -> str:
+    specific = (advice for reason, advice in ADVICE if reason in facts_of(statement).reasons)
+    return next(specific, "add a suitable node, or relax the pod's scheduling constraints")
 
 
 def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iterator[Blocker]:
@@ -125,7 +128,7 @@ def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iter
     creation, quotas = facts.rejected[owner], facts.creator.quotas
     for rejection in creation.rejections:
         stops = f"limits {owner} to {format_count(existing + rejection.admitted, 'replica')}"
-        why, advice = rejection.message, _advice_for(f"cannot be created: {rejection.message}")
+        why, advice = rejection.message, _advice_for(rejection.message)
         if rejection.quota is None:
             yield Blocker("admission", str(owner), f"admission control {stops}", why, advice)
             continue
@@ -185,7 +188,7 @@ def _explain_blocking_budget(
     """Return why the budget will never allow another disruption, and advice."""
     facts, budget = cluster.facts, cluster.budget(name)
     spec, status = budget.spec, budget.status
-    rule = describe_limit(budget).replace(" ", "=")
+    rule = describe_limit(budget, "=")
     if spec.min_available is None and spec.max_unavailable is None:
         return (
             "the PodDisruptionBudget sets neither minAvailable nor maxUnavailable",
@@ -205,8 +208,8 @@ def _explain_blocking_budget(
             "set maxUnavailable: 1" + (more if isinstance(spec.min_available, int) else ""),
         )
     if waiting:
-        return f"{rule} allows 0 disruptions while a pod is unschedulable", _advice_for_step(
-            waiting[0]
+        return f"{rule} allows 0 disruptions while a pod is unschedulable", _advice_for(
+            waiting[0].why
         )
     unwell = sorted(each for each in facts.unwell if name in facts.guards.get(each, ()))
     policy = (

@@ -10,6 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Self
 
+from wavetank.invariants.statements import (
+    restate,
+    state_rejection,
+)
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
@@ -213,7 +217,7 @@ class SimulatedCluster(PlannedCluster):
         elif isinstance(seen, Answered) and not seen.response.ok:
             code, why = seen.response.code, seen.response.message
             if isinstance(seen.request, Create) and self._is_admission_error(seen.request, code):
-                why = why.partition("forbidden: ")[2] or why
+                why = state_rejection(seen.response)
                 self._forbidden = self._forbidden.set(_controller_key(seen.request.obj), why)
             elif code in (400, 422):
                 raise CannotRun(f"the API server rejects a request from {seen.process}: {why}")
@@ -275,7 +279,7 @@ class SimulatedCluster(PlannedCluster):
     def held_back(self, pod: Pod) -> str:
         for workload, why in self._forbidden.items():
             if key_of(pod) in self._vacant.get(workload, ()):
-                return f"it cannot be created: {why}"
+                return restate(f"it cannot be created: {why}", why)
         return super().held_back(pod)
 
 

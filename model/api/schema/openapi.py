@@ -29,7 +29,9 @@ from wavetank.model.api.causes import (
     TYPE_INVALID,
     UNKNOWN,
     Cause,
+    UnknownFieldCause,
     join,
+    near_words,
     nearest,
     words,
 )
@@ -118,7 +120,8 @@ def check(data: Any, name: str, path: str = "", *, strict: bool = True) -> Itera
         at = join(path, key)
         field = fields.get(key)
         if field is None:
-            yield Cause(at, UNKNOWN, f"unknown field{nearest(key, fields)}")
+            near = near_words(key, fields)
+            yield UnknownFieldCause(at, UNKNOWN, f"unknown field{nearest(key, near)}", near)
         elif value is not None:
             causes = _check(value, field.type, at, strict and key != "status")
             yield from map(_without_value, causes) if name == _SECRET else causes

@@ -13,7 +13,12 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Protocol
 
-from wavetank.model.api.causes import INVALID, Cause, join
+from wavetank.model.api.causes import (
+    INVALID,
+    Cause,
+    EvaluationCause,
+    join,
+)
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.structural.schema import RULES, Node, of_field, of_items
 from wavetank.model.api.wire import ABSENT
@@ -107,7 +112,7 @@ def _broken(
         return
     at = (path + entry.get("fieldPath", "")).lstrip(".") or NOWHERE
     if isinstance(result, Failed):
-        yield Cause(path or NOWHERE, INVALID, f"{NO_VALUE}: {result}")
+        yield EvaluationCause(path or NOWHERE, INVALID, f"{NO_VALUE}: {result}")
         return
     message = entry.get("message") or f"failed rule: {rule}"
     expression = entry.get("messageExpression")

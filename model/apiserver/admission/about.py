@@ -7,6 +7,7 @@ from typing import Any
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import kind_named, store_key
 from wavetank.model.apiserver.asks import FromCache, Part, read
+from wavetank.model.apiserver.denial import Policy
 from wavetank.model.apiserver.errors import forbidden
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.values import frozen
@@ -52,10 +53,10 @@ class About:
         """Return the name for error messages: ``generateName`` if there is no name yet."""
         return str(self.subject.metadata.name or self.subject.metadata.generate_name)
 
-    def refused(self, why: str) -> Response:
+    def refused(self, why: str, policy: Policy = Policy.OTHER, *names: str) -> Response:
         """Return the 403 Forbidden response with which a plugin rejects the request."""
         key = f"{self.subject.metadata.namespace}/{self.name}".removeprefix("/")
-        return forbidden(self.subject.kind, key, why)
+        return forbidden(self.subject.kind, key, why, policy, *names)
 
 
 def looked_up(kind: str, key: str) -> Part:

@@ -11,6 +11,7 @@ from wavetank.model.api.ephemeral_containers import MIRROR
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.admission.about import About, looked_up
 from wavetank.model.apiserver.asks import Part
+from wavetank.model.apiserver.denial import Policy
 from wavetank.model.evolve import evolve
 
 
@@ -30,7 +31,9 @@ def with_account(about: About) -> Part:
     account: ServiceAccount | None = yield from looked_up(ServiceAccount.kind, key)
     if account is None:
         return about.refused(
-            f'error looking up service account {key}: serviceaccount "{name}" not found'
+            f'error looking up service account {key}: serviceaccount "{name}" not found',
+            Policy.REFERENCE,
+            name,
         )
     # The deprecated serviceAccount field is added to responses and never stored.
     rest = rest.set("serviceAccountName", name)

@@ -18,6 +18,7 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission.about import About
 from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.apiserver.denial import Policy
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -101,7 +102,9 @@ def within_limits(about: About) -> Part:
     causes = [*dict.fromkeys(why for item in items for why in _out_of(item, about.obj))]
     if not causes:
         return None
-    return about.refused(causes[0] if len(causes) == 1 else f"[{', '.join(causes)}]")
+    return about.refused(
+        causes[0] if len(causes) == 1 else f"[{', '.join(causes)}]", Policy.LIMIT_RANGE
+    )
 
 
 def _out_of(item: Rest, obj: Any) -> Iterator[str]:

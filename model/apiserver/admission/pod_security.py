@@ -19,6 +19,7 @@ from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.apiserver.admission.about import About
 from wavetank.model.apiserver.admission.config import POD_SECURITY
 from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
+from wavetank.model.apiserver.denial import Policy
 from wavetank.model.apiserver.errors import invalid
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.requests import Response
@@ -116,7 +117,7 @@ def within_standard(about: About, terms: Terms) -> Part:
         return None
     standard = yield from _standard_in(about.obj.metadata.namespace, ENFORCE)
     why = standard.explain(about.obj, terms.release)
-    return about.refused(f"violates {why}") if why else None
+    return about.refused(f"violates {why}", Policy.POD_SECURITY) if why else None
 
 
 def _invalid_labels(about: About) -> Response | None:

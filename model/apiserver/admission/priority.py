@@ -14,6 +14,7 @@ from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.apiserver.admission.about import CREATE, About
 from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.apiserver.denial import Policy
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 
@@ -32,7 +33,7 @@ def with_priority(about: About) -> Part:
     classes: tuple[PriorityClass, ...] = yield SomeFromCache(PriorityClass.kind)
     found = class_of(name, classes)
     if found is None:
-        return about.refused(f"no PriorityClass with name {name} was found")
+        return about.refused(f"no PriorityClass with name {name} was found", Policy.REFERENCE, name)
     priority, policy = found.value, str(found.rest.get("preemptionPolicy", _PREEMPTS))
     if _is_said(spec, "priority") and spec.priority != priority:
         return about.refused(_NOT_YOURS.format("integer", "priority", spec.priority, priority))

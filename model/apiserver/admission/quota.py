@@ -30,6 +30,7 @@ from wavetank.model.apiserver.admission.usage import (
     usage_of,
 )
 from wavetank.model.apiserver.asks import Part, read_all
+from wavetank.model.apiserver.denial import Policy
 from wavetank.model.apiserver.requests import Response, Told
 from wavetank.model.apiserver.transaction import put_over
 from wavetank.model.etcd.requests import KeyValue, TxnReply
@@ -88,13 +89,17 @@ def _charged(
             continue
         missing = _unsaid(about.obj, names)
         if missing:
-            return about.refused(f"failed quota: {quota.metadata.name}: must specify {missing}")
+            return about.refused(
+                f"failed quota: {quota.metadata.name}: must specify {missing}",
+                Policy.QUOTA_FIELDS,
+                *(name for name in names if _unsaid(about.obj, [name])),
+            )
         used = amounts_in_quota(within(quota.status.rest, "used"))
         if any(name not in used for name in names):
             message = (
                 f"status unknown for quota: {quota.metadata.name}, resources: {','.join(names)}"
             )
-            return about.refused(message)
+            return about.refused(message, Policy.QUOTA_STATUS)
         pertinent.append((kv, hard, used))
     charged = []
     for kv, hard, used in pertinent:
@@ -107,7 +112,11 @@ def _charged(
         if exceeded:
             texts = (f"{_text(amounts, exceeded)}" for amounts in (increase, used, hard))
             details = "requested: {}, used: {}, limited: {}".format(*texts)
-            return about.refused(f"exceeded quota: {kv.value.metadata.name}, {details}")
+            return about.refused(
+                f"exceeded quota: {kv.value.metadata.name}, {details}",
+                Policy.QUOTA_LIMIT,
+                *exceeded,
+            )
         if increase:
             charged.append((kv, _with_used(kv.value, used, increase)))
     return charged

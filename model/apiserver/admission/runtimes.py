@@ -12,6 +12,7 @@ from wavetank.model.api.runtime_class import RuntimeClass, Scheduling
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.apiserver.admission.about import About, looked_up
 from wavetank.model.apiserver.asks import Part
+from wavetank.model.apiserver.denial import Policy
 from wavetank.model.evolve import evolve
 
 
@@ -24,7 +25,9 @@ def with_runtime(about: About) -> Part:
         return about.refused(_UNFOUNDED) if spec.overhead else pod
     runtime: RuntimeClass | None = yield from looked_up(RuntimeClass.kind, name)
     if runtime is None:
-        return about.refused(f'pod rejected: RuntimeClass "{name}" not found')
+        return about.refused(
+            f'pod rejected: RuntimeClass "{name}" not found', Policy.REFERENCE, name
+        )
     if runtime.overhead is None:
         if spec.overhead:
             return about.refused(_UNFOUNDED)

@@ -29,6 +29,7 @@ from wavetank.inventory.budgets import (
     blocks_drains,
     compute_budget_status,
     describe_limit,
+    limits_of,
     operator_of,
 )
 from wavetank.inventory.workloads import (
@@ -216,7 +217,10 @@ def _check_allowed_disruptions(
         suggestion,
         about=kind_and_key_of(budget),
         mentions=tuple(each.kind_and_key for each in guarded),
-        blames=(limit.split()[0], *("minReplicas" for each in guarded if each.scaled_by and least)),
+        blames=(
+            next(iter(limits_of(budget)), "neither"),
+            *("minReplicas" for each in guarded if each.scaled_by and least),
+        ),
         experiment=Experiment(
             planned_node_drain_completes,
             (*(each.as_scaled for each in guarded), budget),

@@ -219,7 +219,9 @@ def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
         )
     elif kind == PersistentVolumeClaim.kind:
         experiment = Experiment(
-            workload_pods_are_created_and_scheduled, (DEFAULT_STORAGE_CLASS, owner), says=name
+            workload_pods_are_created_and_scheduled,
+            (DEFAULT_STORAGE_CLASS, owner),
+            says=needed.name,
         )
     else:
         usual = ServiceAccount(ObjectMeta("default", workload.namespace))

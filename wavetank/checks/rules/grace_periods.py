@@ -72,7 +72,7 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
                     containers_stop_gracefully,
                     (owner,),
                     (_delete_first_pod, catch_up, *wait_seconds(grace + LEFT_AFTER_HOOK)),
-                    f"container {container.name} ",
+                    container.name,
                     settings,
                 ),
             )

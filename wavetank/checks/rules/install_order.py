@@ -172,7 +172,7 @@ def _is_inherited(manifests: Manifests, call: Call) -> bool:
 
     Such a Job is usually a migration, which does call the database.
     """
-    if call.blocks or _DATABASE.search(f"{call.where} {call.address.host}"):
+    if call.blocks or any(map(_DATABASE.search, (*call.names, call.address.host))):
         return False
     return any(
         (each.where, each.address) == (call.where, call.address) and "Job" not in each.caller.kind

@@ -153,9 +153,9 @@ def _locate(
 
 
 def _absent_source(draft: Draft, ref: Document) -> NotRendered:
-    reason = f"its source {ref.get('kind')} {ref.get('name')} is not in the input"
+    words = "its source", ref.get("kind"), ref.get("name"), "is not in the input"
     fix = "add the file that defines the source, or pass --skip-remote to check only what is local"
-    return NotRendered(" ".join(reason.split()), fix, draft.space.renderer.remote("").obstacle)
+    return NotRendered(" ".join(filter(None, words)), fix, draft.space.renderer.remote("").obstacle)
 
 
 def _artifact_origins(name: str, path: str, known: KnownObjects) -> Iterator[tuple[Document, str]]:
