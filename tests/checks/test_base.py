@@ -425,3 +425,36 @@ def test_a_new_claim_may_name_a_class_of_the_cluster(judge, name, code):
     )
     new = [known, claim(storageClassName=name), workload(replicas=1, pods=pods)]
     assert judge([known], new)[0] == code
+
+
+@pytest.mark.parametrize("value", ["1", "2"])
+def test_the_verdict_says_that_a_changed_remote_chart_was_not_checked(run, value):
+    commit([remote("1"), settings("1")])
+    put([remote("2"), settings(value)])
+    code, text = run("--skip-remote", "--summary=summary.md", "--format=junit")
+    headline, *rest = Path("summary.md").read_text().splitlines()
+    assert code == 0 and "not checked" in headline and "<skipped" in text
+    assert any("not checked: HelmRelease default/db" in line for line in rest)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("edit", "code"), [({"image": "b:2"}, 0), (READS, 1), ({"comand": ["b"]}, 2)]
+)
+def test_an_old_unknown_field_does_not_decide_the_verdict(judge, edit, code):
+    result, _, change = judge([idle(arg=["a"])], [idle(arg=["a"], **edit)])
+    assert result == code and "unknown field" in change["untouched"][0]["reason"]
+
+
+@pytest.mark.slow
+def test_a_service_name_of_a_stateful_set_does_not_excuse_a_new_call(judge):
+    def version(host):
+        own = {"pods": template({"app": "db"}), "selector": {"matchLabels": {"app": "db"}}}
+        return [
+            workload("postgres", "StatefulSet", replicas=1, serviceName="shop-postgres", **own),
+            service("postgres", selector={"app": "db"}),
+            workload(replicas=1, pods=template(env=[{"name": "POSTGRES_HOST", "value": host}])),
+        ]
+
+    found = judge(version("postgres"), version("shop-postgres"))[:2]
+    assert found == (1, {"called-service-missing": "error"})

@@ -240,6 +240,9 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
     if checked.gaps:
         case = Xml.SubElement(suite, "testcase", classname=inputs, name="complete check")
         Xml.SubElement(case, "skipped", message="; ".join(checked.gaps))
+    for unread in checked.change.excluded if checked.change else ():
+        case = Xml.SubElement(suite, "testcase", classname=unread.title, name="left out")
+        Xml.SubElement(case, "skipped", message=unread.reason)
     if not len(suite):
         Xml.SubElement(suite, "testcase", classname=inputs, name="no problem found")
     suite.set("tests", str(len(suite)))

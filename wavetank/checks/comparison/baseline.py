@@ -29,6 +29,9 @@ REGRESSIONS = (
 )
 """These stop pods or traffic at times: a choice in a new workload, an error in a running one."""
 
+_OPTIONAL = ("headless-service-missing",)
+"""Pods run without these objects, so a reference in the base is no sign that they exist."""
+
 _UNSTABLE = re.compile(r"-[24-9bcdfghkmt]{10}\b|\[\d+]")
 """kustomize's hash suffixes, and positions in lists."""
 
@@ -50,7 +53,8 @@ class Baseline:
             for each in base.causes
             if each.supplier not in ("", THE_CLUSTER) and not _may_be_unread(each.missing, base)
         }
-        outside = (each for each in base.causes if each.missing not in self._supplied)
+        needed = (each for each in base.causes if each.type.id not in _OPTIONAL)
+        outside = (each for each in needed if each.missing not in self._supplied)
         self._missing = {n for e in outside for n in (e.missing, self._rename(e.missing)) if n}
         self._known: dict[Identity, set[ManifestFinding]] = {}
         for finding in base.causes:

@@ -1,7 +1,7 @@
-"""Removes the unknown fields that the base has too, where a cluster drops them.
+"""Removes the unknown fields that the base has too, so that the rest of an edit can be judged.
 
 Argo CD's client-side apply does not ask the API server for strict field validation (gitops-engine,
-``newApplyOptions``). Such an object runs without the field, so a change to it can be judged.
+``newApplyOptions``). Under a strict tool the object is rejected, but not because of the change.
 """
 
 from __future__ import annotations
@@ -22,9 +22,7 @@ def without_dropped_fields(pair: Pair) -> tuple[Pair, tuple[Unread, ...]]:
     """Return the pair without unchanged unknown fields in its edited objects, and those fields."""
     edited, dropped = pair.changed - pair.added - pair.removed, list[Unread]()
     before, after = dict[int, Document](), dict[int, Document]()
-    for name in (d.title for r in pair.new.releases for d in r.documents if _is_lenient(r, d)):
-        if name not in edited:
-            continue
+    for name in sorted(edited - (_lenient(pair.old) - _lenient(pair.new))):
         # In a copy, YAML aliases share no nodes.
         old, new = (e.moved_to(e.place, e.item) for e in (pair.before[name], pair.after[name]))
         while invalid := next(iter(read_documents([new], keep_going=True).unread), None):
@@ -38,6 +36,10 @@ def without_dropped_fields(pair: Pair) -> tuple[Pair, tuple[Unread, ...]]:
     if dropped:
         pair = Pair(_replaced(pair.old, before), _replaced(pair.new, after))
     return pair, tuple(dropped)
+
+
+def _lenient(environment: Environment) -> set[str]:
+    return {d.title for r in environment.releases for d in r.documents if _is_lenient(r, d)}
 
 
 def _is_lenient(release: Release, document: Document) -> bool:

@@ -77,7 +77,9 @@ class _Comparison:
         merged = merge_results(results) if results else options.empty_result()
         return evolve(
             merged,
-            manifests=evolve(merged.manifests, unread=scope.unread, passed_over=()),
+            manifests=evolve(
+                merged.manifests, unread=(*scope.unread, *scope.excluded), passed_over=()
+            ),
             result=evolve(merged.result, interrupted=merged.result.interrupted or is_interrupted),
             not_hunted=merged.not_hunted if any(r.not_hunted for _, r in results) else "",
             workloads=len(scope.simulated),

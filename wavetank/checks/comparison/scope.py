@@ -50,9 +50,11 @@ class ChangeScope:
         """Why there was nothing to check, or "" if there was something."""
         if self.added or self.edited or self.removed or self.unread:
             return ""
-        if self.without_effect and not self.excluded:
+        if self.excluded:
+            return "not checked, the change touches only input that is left out"
+        if self.without_effect:
             return "the change alters no rendered object"
-        return f"the change touches {'only excluded input' if self.excluded else 'no manifest'}"
+        return "the change touches no manifest"
 
     def as_json(self) -> dict[str, Any]:
         """Return it as JSON data."""
@@ -87,10 +89,10 @@ class ChangeScope:
             ("checked as a first install, since the base does not render", self.repaired),
             ("changed, but its kind is not simulated", self.unmodelled),
             ("changed, but renders as before (with these values)", self.without_effect),
-            ("changed, but excluded", [each.title for each in self.excluded]),
+            ("changed, but not checked", [f"{e.title} ({e.reason})" for e in self.excluded]),
             (
                 "invalid, but not changed",
-                [f"{e.title} ({e.place.file}:{e.place.line})" for e in invalid],
+                [f"{e.title} ({e.place.file}:{e.place.line}: {e.reason})" for e in invalid],
             ),
             ("not read, and not changed", [e.title for e in unread if e not in invalid]),
         ):
