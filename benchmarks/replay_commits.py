@@ -38,6 +38,7 @@ def check(folder: str, arguments: list[str]) -> tuple[int, float, list[str]]:
     lines += (f"{each['severity']} {each['id']}: {each['story'][0]}" for each in findings)
     lines += (f"counterexample: {each['evidence'][0]}" for each in data["counterexamples"])
     lines += (f"not read: {each['name']}: {each['reason']}" for each in change["unread"])
+    lines += (f"not checked: {each['name']}: {each['reason']}" for each in change["excluded"])
     return done.returncode, seconds, lines
 
 

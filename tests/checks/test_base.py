@@ -458,3 +458,24 @@ def test_a_service_name_of_a_stateful_set_does_not_excuse_a_new_call(judge):
 
     found = judge(version("postgres"), version("shop-postgres"))[:2]
     assert found == (1, {"called-service-missing": "error"})
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.parametrize(("deployed", "code"), [("other", 0), ("overlay", 2)])
+def test_deleting_a_base_fails_only_for_a_deployed_overlay(run, deployed, code):
+    source = {"repoURL": "https://example.com/own.git", "path": f"k8s/{deployed}"}
+    commit(
+        {
+            "k8s/app.yaml": [
+                obj("Application", "a", "argoproj.io/v1alpha1", spec={"source": source})
+            ],
+            "k8s/other/settings.yaml": [settings()],
+            "k8s/base/kustomization.yaml": "resources: [web.yaml]",
+            "k8s/base/web.yaml": [idle()],
+            "k8s/overlay/kustomization.yaml": "resources: [../base]",
+        }
+    )
+    shutil.rmtree("k8s/base")
+    result, text = run()
+    assert result == code and ("nothing deploys it" in text) == (code == 0)

@@ -18,7 +18,7 @@ from wavetank.invariants.statements import (
 from wavetank.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.manifests.located_yaml import Located, SourceLocation
-from wavetank.model.same import once
+from wavetank.model.same import recent
 from wavetank.traces.trace import Trace
 
 STDIN_NAME = "standard input"
@@ -192,7 +192,7 @@ def _is_set(node: Located, path: str) -> bool:
     return path in fields or (key in fields and _is_set(fields[key], rest))
 
 
-@once
+@recent(4)  # a comparison alternates between two versions
 def object_index(manifests: Manifests) -> ObjectIndex:
     """Return the index of these manifests, which is built once."""
     return ObjectIndex(manifests)

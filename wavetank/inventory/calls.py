@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from difflib import SequenceMatcher
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from wavetank.inventory.addresses import Address, in_command, in_setting, in_text, split_commands
@@ -105,7 +106,7 @@ def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
             yield from _in_container(manifests, workload, container, path, is_init)
     for name, config_map, text in mounted_files(manifests, workload):
         where, path = f"{name} of {config_map}", f"{pod_spec_path(workload)}.volumes"
-        for address in in_text(text, bare=False):
+        for address in _in_file(text):
             address = Address(address.host) if address.is_implied else address
             yield Call(
                 workload,
@@ -116,6 +117,11 @@ def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
                 in_file=True,
                 names=(name, config_map),
             )
+
+
+@lru_cache(maxsize=256)
+def _in_file(text: str) -> tuple[Address, ...]:
+    return tuple(in_text(text, bare=False))
 
 
 def texts_of(secret: Secret) -> dict[str, str]:

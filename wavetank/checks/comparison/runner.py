@@ -14,6 +14,7 @@ from wavetank.checks.comparison.pairing import Pair
 from wavetank.checks.comparison.revision import Revision, read_revision
 from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.comparison.unread import (
+    is_leftover,
     is_touched,
     judge_touched,
     moved_revisions,
@@ -124,10 +125,13 @@ class _Comparison:
         before = [*(old if pair.is_upgrade else ()), *loose]
         touched, untouched = [*removed_unread(pair, versions.new), *moved_revisions(pair)], []
         for each in (each for each in new if not versions.is_deferred(each)):
-            if is_touched(each, before, self.revision):
-                touched.append(judge_touched(each, before, pair))
-            else:
+            if not is_touched(each, before, self.revision):
                 untouched.append(each)
+            elif is_leftover(each, pair, versions.new, self.revision):
+                reason = f"nothing deploys it, and {each.reason}"
+                touched.append(evolve(each, obstacle=Obstacle.EXCLUDED, reason=reason))
+            else:
+                touched.append(judge_touched(each, before, pair))
         return ChangeScope(
             "",
             unread=tuple(each for each in touched if each.obstacle is not Obstacle.EXCLUDED),

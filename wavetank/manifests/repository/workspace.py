@@ -36,6 +36,7 @@ class Workspace:
     renderer: Renderer
     files: list[str] = field(factory=list)
     passed_over: list[str] = field(factory=list)
+    _inside: set[tuple[str, str]] = field(factory=set, init=False)
     _listings: dict[str, list[tuple[str, str]]] = field(factory=dict, init=False)
 
     def shown(self, path: str) -> str:
@@ -58,7 +59,9 @@ class Workspace:
         for path, problem in self._listings[folder]:
             if problem:
                 raise BadInput(f"{self.shown(path)}: cannot be read: {problem}")
-            self.within(folder, path[len(folder) :].lstrip("/"))  # it may be a symbolic link
+            if (folder, path) not in self._inside:
+                self.within(folder, path[len(folder) :].lstrip("/"))  # it may be a symbolic link
+                self._inside.add((folder, path))
             yield path
 
     def is_download(self, path: str) -> bool:
