@@ -107,7 +107,7 @@ class Build:
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.options, self.journal, self.violations = options, Journal(options.journal), 0
-        self.seeds = {e.id: evolve(e, vary={}, branches=()) for e in shipped_seeds()}
+        self.seeds = {e.id: evolve(e, vary={}, branches=()) for e in shipped_seeds() if not e.name}
         self.defects = {each.id: each for each in all_defects() if each.is_benchmark}
 
     def measure(self) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from random import Random
 
@@ -20,14 +19,13 @@ from wavetank.generation.choices import (
 )
 from wavetank.generation.control_plane import add_control_plane
 from wavetank.generation.devices import REAL_SUBJECTS
-from wavetank.generation.draft import Draft, identity
+from wavetank.generation.draft import Draft
 from wavetank.generation.edits import EDITS as EDITS
-from wavetank.generation.edits import Edit, add_edits, object_name
-from wavetank.generation.literal_clusters import literal_draft
+from wavetank.generation.edits import Edit, add_edits
+from wavetank.generation.literal_clusters import draft_and_edits
 from wavetank.generation.subjects import Subject, all_subjects
 from wavetank.generation.variations.apply import add_variations
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.variants.kube import VARIANTS
 from wavetank.variants.kube_swarm import load_subjects, random_config
 
@@ -64,21 +62,11 @@ def build_cluster(recipe: Recipe, source: Source = simplest) -> Cluster:
     if recipe.get("subject") == sessions.SUBJECT:
         return Cluster(sessions.session_config(str(recipe.get("session"))), recipe)
     if "manifests" in recipe:
-        return _literal_cluster(recipe)
+        draft, edits = draft_and_edits(str(recipe["manifests"]))
+        return Cluster(draft.to_config(), recipe, edits=edits)
     choices = Choices(recipe, source)
     real = REAL_SUBJECTS if recipe.get("subject") in REAL_SUBJECTS else {}
     return build_with(choices.choose("subject", {**all_subjects(), **real}), choices)
-
-
-def _literal_cluster(recipe: Recipe) -> Cluster:
-    draft = literal_draft(str(recipe["manifests"]))
-    versions: Counter[tuple[str, str, str]] = Counter()
-    edits = {}
-    for number, key in enumerate(map(identity, draft.later), 1):
-        versions[key] += 1
-        name = object_name(key) + (f"#{versions[key]}" if versions[key] > 1 else "")
-        edits[number] = Edit((Apply(name),), (DeleteObject(object_name(key)),))
-    return Cluster(draft.to_config(), recipe, edits=edits)
 
 
 def build_with(subject: Subject, choices: Choices) -> Cluster:

@@ -23,7 +23,7 @@ from wavetank.generation.draft import Draft, Manifest, identity
 from wavetank.generation.variations.apply import TARGETS, groups, options_of, pod_of, vary
 from wavetank.generation.variations.table import written_patches
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.edit_operations import PatchObject, matching_keys
+from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject, matching_keys
 from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.world import Action
 
@@ -56,10 +56,14 @@ class Edit:
 
 
 def addressed(actions: Iterable[Action], plane: ControlPlane) -> Iterator[Action]:
-    """Yield the operations of an edit, with each patch directed at objects that now exist."""
+    """Yield the operations of an edit, with each pattern directed at objects that now exist."""
     for action in actions:
-        if not isinstance(action, PatchObject) or not action.key.startswith("*"):
+        if not isinstance(action, PatchObject | DeleteMatching) or not action.key.startswith("*"):
             yield action
+        elif isinstance(action, DeleteMatching):
+            for deletion in plane.config.deletions[action.deletion :][:1]:
+                for key in matching_keys(plane, deletion)[TARGETS[action.key[1:]]]:
+                    yield DeleteMatching(action.deletion, key, deletion.summary())
         elif action.patch < len(plane.config.patches):
             patch = plane.config.patches[action.patch]
             for key in matching_keys(plane, patch)[TARGETS[action.key[1:]]]:

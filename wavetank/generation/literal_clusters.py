@@ -1,26 +1,93 @@
-"""Clusters whose recipe holds manifests instead of choices: converted conformance scenarios.
+"""Clusters whose recipe holds manifests instead of choices.
 
 The recipe's ``manifests`` is a JSON object with these keys, all optional:
 
-- ``nodes``: the manifests of the nodes.
+- ``nodes``, ``spare_nodes``, ``objects``, ``static_pods``: manifests. The namespace defaults to
+  ``default``, and a node may be just a name.
+- ``settings``: other fields of ``KubeConfig``, as a trace stores them. Without ``controllers``,
+  those run that the kinds need.
 - ``applies``: manifests that users may apply. The command ``edit N`` applies the Nth.
 - ``patches``, ``deletions``: the arguments of each ``ObjectPatch`` and ``ObjectDeletion``.
+- ``edits``: further edits, each one operation or a list of them. An operation is a manifest to
+  apply, ``{patch: KIND PATTERN, body: ...}`` or ``{delete: KIND PATTERN}``. Those two take the
+  other fields of their classes, and ``only: first`` or ``only: last`` of the matching objects.
 """
 
 from __future__ import annotations
 
 import json
+from typing import Any
 
-from wavetank.generation.draft import MAX_USER_OPERATIONS, Draft
+from wavetank.generation.draft import MAX_USER_OPERATIONS, Draft, Manifest, identity, manifest
+from wavetank.generation.edits import Edit, object_name
+from wavetank.model.api.rows import KINDS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.users import Apply, DeleteObject
+from wavetank.model.world import Action
+from wavetank.traces.codec import from_json_data
+
+_MANIFEST_LISTS = ("nodes", "spare_nodes", "objects", "static_pods")
 
 
 def literal_draft(text: str) -> Draft:
     """Return the draft that a recipe's ``manifests`` describes."""
-    data = json.loads(text)
-    draft = Draft(nodes=data.get("nodes", []), later=data.get("applies", []))
-    patches = tuple(ObjectPatch(*each) for each in data.get("patches", ()))
-    deletions = tuple(ObjectDeletion(*each) for each in data.get("deletions", ()))
-    operations = len(draft.later) + len(patches) + len(deletions) + MAX_USER_OPERATIONS
-    draft.settings |= {"patches": patches, "deletions": deletions, "wishes": operations}
-    return draft
+    return draft_and_edits(text)[0]
+
+
+def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
+    """Return the same, and its edits by number. Raises ``ValueError`` for an unknown key."""
+    data, draft = json.loads(text), Draft()
+    for name in _MANIFEST_LISTS:
+        getattr(draft, name).extend(map(_completed, data.pop(name, ())))
+    patches = tuple(ObjectPatch(*each) for each in data.pop("patches", ()))
+    deletions = tuple(ObjectDeletion(*each) for each in data.pop("deletions", ()))
+    draft.settings |= {"patches": patches, "deletions": deletions}
+    edits = [_edit(draft, each) for each in (*data.pop("applies", ()), *data.pop("edits", ()))]
+    operations = draft.later, draft.settings["patches"], draft.settings["deletions"]
+    draft.settings["wishes"] = sum(map(len, operations)) + MAX_USER_OPERATIONS
+    if settings := data.pop("settings", None):
+        config = from_json_data(KubeConfig, settings, "manifests", "settings")
+        draft.settings |= {name: getattr(config, name) for name in settings}
+    if data:
+        raise ValueError(f"manifests: unknown key {min(data)!r}")
+    return draft, dict(enumerate(edits, 1))
+
+
+def _completed(data: Manifest | str) -> Manifest:
+    if isinstance(data, str):
+        labels = {"kubernetes.io/hostname": data}
+        status = {
+            "allocatable": {"cpu": "2", "memory": "4Gi", "pods": "30"},
+            "conditions": [{"type": "Ready", "status": "True"}],
+        }
+        return manifest("Node", data, metadata={"labels": labels}, status=status)
+    return data | manifest(data["kind"], "", metadata=data["metadata"])
+
+
+def _edit(draft: Draft, operations: Any) -> Edit:
+    make: list[Action] = []
+    revert: list[Action] = []
+    for each in operations if isinstance(operations, list) else [operations]:
+        if "kind" not in each:
+            make.append(_patch_or_deletion(draft, each))
+            continue
+        draft.later.append(_completed(each))
+        key = identity(draft.later[-1])
+        version = [*map(identity, (*draft.objects, *draft.later))].count(key)
+        make.append(Apply(object_name(key) + (f"#{version}" if version > 1 else "")))
+        existed = key in map(identity, draft.objects)
+        revert.append((Apply if existed else DeleteObject)(object_name(key)))
+    return Edit(tuple(make), tuple(revert))
+
+
+def _patch_or_deletion(draft: Draft, fields: dict[str, Any]) -> Action:
+    is_patch, targets = "patch" in fields, f"*{fields.pop('only', 'all')}"
+    kind, pattern = fields.pop("patch" if is_patch else "delete").split()
+    if KINDS[kind].namespaced and "/" not in pattern:
+        pattern = f"default/{pattern}"
+    setting = "patches" if is_patch else "deletions"
+    edit = (ObjectPatch if is_patch else ObjectDeletion)(kind, pattern, **fields)
+    draft.settings[setting] += (edit,)
+    return (PatchObject if is_patch else DeleteMatching)(len(draft.settings[setting]) - 1, targets)

@@ -125,7 +125,7 @@ def _components_about(scenario: Scenario) -> list[str]:
     starts = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
     about = [name for start in starts for name in PROGRAMS if name.startswith(start)]
     sites = [each.split()[1].partition(":")[0] for each in scenario.script if each[:3] == "at "]
-    return [*about, *sites]
+    return [*str(scenario.recipe.get("about", "")).split(), *about, *sites]
 
 
 def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:

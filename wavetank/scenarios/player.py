@@ -21,6 +21,7 @@ shell patterns.
 - ``requests``: send the configured HTTP requests in order, and settle after each write.
 - ``order N``: components take their turns in another order.
 - ``walk SEED N``: take N random steps of any kind.
+- ``stop``: as the last command, end the run here, without the recovery phase.
 - ``ACTION [WORD...] [@N]``: take the Nth enabled action of that name whose fields contain the
   words, as in ``delete_pod @1``, ``scale web 3`` or ``drain n1``.
 """
@@ -74,6 +75,8 @@ MAX_WORK_STEPS = 500
 
 MAX_AT_ROUNDS = 7
 """Number of ten-second rounds that ``at`` waits for its request."""
+
+STOP = "stop"
 
 _DELAYING = ("delay", "slow_answer", "suspend_handler")
 """The commands after which a request makes no progress until ``release``."""
@@ -146,7 +149,7 @@ class Player:
             handler(self, *words)
         elif name in self._rows:
             self._act(self._rows[name], words)
-        elif name != "delay":
+        elif name not in ("delay", STOP):
             raise ValueError(f"unknown scenario command {command!r}")
 
     # Commands.

@@ -30,7 +30,7 @@ from wavetank.runs.run import Run
 from wavetank.scenarios.combinations import Covering, Disturbance, combinations_of
 from wavetank.scenarios.phases import phases_in
 from wavetank.scenarios.phrases import PhraseWriter
-from wavetank.scenarios.player import Player
+from wavetank.scenarios.player import STOP, Player
 from wavetank.scenarios.seed_corpus import Scenario
 
 FEEDBACK_PACKAGES = tuple(
@@ -250,10 +250,11 @@ class ScenarioSearch:
         for command in rest:
             player.play(command)
         run, script = player.run, player.script
-        player.play("release")
-        player.play("settle")
-        if not run.findings and not (is_branch and _has_converged(run)):
-            run.settle()
+        if script[-1:] != (STOP,):
+            player.play("release")
+            player.play("settle")
+            if not run.findings and not (is_branch and _has_converged(run)):
+                run.settle()
         run.inherit(inherited)
         features = position.features | self._features() | player.injected
         scenario = Scenario(player.cluster.recipe, script, len(run.actions))

@@ -10,17 +10,26 @@ Building and starting a cluster costs more than most scripts, so a seed may do m
   first N commands. Unlike later commands of one script, they cannot repair each other's damage.
 
 ``extended.jsonl`` is the second tier, for long hunts and real binaries. The rest is the first.
+
+The YAML files in ``seeds/written/`` are edited directly, and no rebuild changes them. Each maps
+names to seeds; names that start with a dot only hold anchors. In place of ``cluster``, such a seed
+may have the keys of ``literal_clusters.py``, with ``edits`` as a mapping, so that scripts can say
+``edit NAME``. A branch without a number continues from the end of the script. ``about`` names the
+component that a hunt of real binaries replaces.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator
+from fnmatch import fnmatchcase
 from functools import cache
 from hashlib import blake2b
 from pathlib import Path
 from random import Random
+from typing import Any
 
+import yaml
 from attrs import field, frozen
 
 from wavetank.generation.choices import Recipe
@@ -32,7 +41,7 @@ SEEDS_FOLDER = Path(__file__).with_name("seeds")
 
 SECOND_TIER = SEEDS_FOLDER / "extended.jsonl"
 
-TYPICAL_STEPS = 100
+TYPICAL_STEPS, TYPICAL_BRANCH_STEPS = 100, 8
 
 Branch = tuple[int, tuple[str, ...]]
 
@@ -46,6 +55,7 @@ class Scenario:
     ``on_the_second``, real programs start at a whole second, so that a new object's age is zero.
 
     A seed that ``is_pinned`` stays in the first tier. A branch has the ``trunk`` that it leaves.
+    Only the seeds in ``seeds/written/`` have a ``name``, which is ``FILE/NAME``.
     """
 
     recipe: Recipe
@@ -57,12 +67,18 @@ class Scenario:
     vary: Recipe = field(factory=dict)
     branches: tuple[Branch, ...] = ()
     trunk: Scenario | None = None
+    name: str = ""
 
     @property
     def id(self) -> str:
         """A name that depends only on the recipe and the script, and so survives a rebuild."""
         text = json.dumps([self.recipe, self.script], sort_keys=True)
         return f"s{blake2b(text.encode(), digest_size=5).hexdigest()}"
+
+    def matches(self, pattern: str) -> bool:
+        """Return whether a shell pattern matches the seed's name, id or subject."""
+        names = self.name, self.id, str(self.recipe.get("subject", ""))
+        return any(fnmatchcase(each, pattern) for each in names)
 
     def varied(self) -> Scenario:
         """Return the script in the cluster that has the further choices."""
@@ -116,6 +132,38 @@ def read_scenarios(path: Path) -> list[Scenario]:
     return [Scenario.from_json(line) for line in lines if line.strip()]
 
 
+def read_written(path: Path) -> list[Scenario]:
+    """Read one YAML file of seeds. Raises ``ValueError`` if a script names an unknown edit."""
+    data = yaml.load(path.read_bytes(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    return [_written(f"{path.stem}/{k}", dict(v)) for k, v in data.items() if not k.startswith(".")]
+
+
+def _written(name: str, data: dict[str, Any]) -> Scenario:
+    edits = data.pop("edits", {})
+    numbers = {str(each): n for n, each in enumerate(edits, len(data.get("applies", ())) + 1)}
+
+    def numbered(command: str) -> str:
+        verb, _, edit = command.partition(" ")
+        if verb not in ("edit", "revert") or edit.isdecimal():
+            return command
+        if edit not in numbers:
+            raise ValueError(f"seed {name}: unknown edit {edit!r}")
+        return f"{verb} {numbers[edit]}"
+
+    def branch(text: str) -> Branch:
+        at, _, rest = text.partition(":")
+        if not at.isdecimal():
+            at, rest = str(len(script) - (script[-1:] == ("stop",))), text
+        return int(at), tuple(map(numbered, _commands(rest)))
+
+    script = tuple(map(numbered, _commands(data.pop("script", "settle"))))
+    branches = tuple(map(branch, data.pop("branches", ())))
+    steps = data.pop("steps", TYPICAL_STEPS // 2 + TYPICAL_BRANCH_STEPS * len(branches))
+    about = {"about": data.pop("about")} if "about" in data else {}
+    recipe = data.get("cluster") or {"manifests": json.dumps(data | {"edits": [*edits.values()]})}
+    return Scenario(recipe | about, script, steps, True, branches=branches, name=name)
+
+
 def format_scenarios(scenarios: Iterable[Scenario]) -> str:
     """Return the text of a seed file."""
     return "".join(f"{each.to_json()}\n" for each in scenarios)
@@ -126,7 +174,10 @@ def seed_tiers() -> tuple[tuple[Scenario, ...], tuple[Scenario, ...]]:
     """Return the seeds that a default hunt has time for, and the others."""
     files = sorted({*SEEDS_FOLDER.glob("*.jsonl")} - {SECOND_TIER})
     first = tuple(seed for path in files for seed in read_scenarios(path))
-    return first, tuple(read_scenarios(SECOND_TIER))
+    written = (
+        e for path in sorted(SEEDS_FOLDER.glob("written/*.yaml")) for e in read_written(path)
+    )
+    return (*written, *first), tuple(read_scenarios(SECOND_TIER))
 
 
 @cache

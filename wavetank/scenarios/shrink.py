@@ -19,7 +19,7 @@ from wavetank.runs.run import Run
 from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import Scenario
 
-_REQUIRED = ("subject", "variant", "template", "seed")
+_REQUIRED = ("subject", "variant", "template", "seed", "manifests")
 """The entries of a recipe that say which family of clusters it belongs to."""
 
 
