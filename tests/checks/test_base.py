@@ -35,6 +35,13 @@ def remote(version):
     return obj("HelmRelease", "db", "helm.toolkit.fluxcd.io/v2", spec={"chart": {"spec": chart}})
 
 
+def application(name, namespace="default"):
+    source = {"repoURL": "https://example.com/own.git", "path": f"k8s/{name}"}
+    spec = {"source": source, "destination": {"namespace": namespace}}
+    spec["syncPolicy"] = {"automated": {"prune": True}}
+    return obj("Application", name, "argoproj.io/v1alpha1", spec=spec)
+
+
 def git(*arguments):
     who = ("-c", "user.name=t", "-c", "user.email=t@example.com", "-c", "commit.gpgsign=false")
     subprocess.run(("git", *who, *arguments), check=True, capture_output=True)
@@ -464,12 +471,9 @@ def test_a_service_name_of_a_stateful_set_does_not_excuse_a_new_call(judge):
 @pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
 @pytest.mark.parametrize(("deployed", "code"), [("other", 0), ("overlay", 2)])
 def test_deleting_a_base_fails_only_for_a_deployed_overlay(run, deployed, code):
-    source = {"repoURL": "https://example.com/own.git", "path": f"k8s/{deployed}"}
     commit(
         {
-            "k8s/app.yaml": [
-                obj("Application", "a", "argoproj.io/v1alpha1", spec={"source": source})
-            ],
+            "k8s/app.yaml": [application(deployed)],
             "k8s/other/settings.yaml": [settings()],
             "k8s/base/kustomization.yaml": "resources: [web.yaml]",
             "k8s/base/web.yaml": [idle()],
@@ -479,3 +483,13 @@ def test_deleting_a_base_fails_only_for_a_deployed_overlay(run, deployed, code):
     shutil.rmtree("k8s/base")
     result, text = run()
     assert result == code and ("nothing deploys it" in text) == (code == 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("container", "code"), [({}, 0), (READS, 1)])
+def test_the_files_of_a_retired_application_count_as_removed(judge, container, code):
+    web, old = application("web", "shop"), application("old", "shop")
+    files = {"k8s/web/a.yaml": [idle(**container)], "k8s/old/a.yaml": [settings(), LEFTOVER]}
+    result, _, change = judge({"k8s/apps/a.yaml": [web, old], **files}, {"k8s/apps/a.yaml": [web]})
+    assert (result, change["added"]) == (code, [])
+    assert "ConfigMap shop/settings" in change["removed"]

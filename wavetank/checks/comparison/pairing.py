@@ -226,11 +226,17 @@ def _without_unlisted(own: Environment, other: Environment) -> Environment:
     return evolve(own, releases=tuple(each for each in own.releases if each.name not in dropped))
 
 
+def path_of(release: Release) -> str:
+    """Return the directory after which a release is named, or ""."""
+    kind, _, path = release.name.partition(" ")
+    return path if kind in ("directory", "kustomization", "chart") else ""
+
+
 def _unique_releases(repository: Repository) -> dict[str, Release]:
     """Return the releases that are named after a path, and so are the same in any environment."""
     return {
         each.name: each
         for environment in repository.environments
         for each in environment.releases
-        if each.name.partition(" ")[0] in ("directory", "kustomization", "chart")
+        if path_of(each)
     }

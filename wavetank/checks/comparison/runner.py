@@ -11,10 +11,10 @@ from attrs import evolve, fields, frozen
 from wavetank.checks.comparison.dropped_fields import without_dropped_fields
 from wavetank.checks.comparison.judgement import judge_environment
 from wavetank.checks.comparison.pairing import Pair
+from wavetank.checks.comparison.retired import is_leftover
 from wavetank.checks.comparison.revision import Revision, read_revision
 from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.comparison.unread import (
-    is_leftover,
     is_touched,
     judge_touched,
     moved_revisions,

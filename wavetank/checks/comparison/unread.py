@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
-from pathlib import Path
 
 from attrs import evolve
 
@@ -14,8 +13,6 @@ from wavetank.checks.comparison.revision import Revision
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import Repository
 from wavetank.manifests.unread import Obstacle, Unread
-
-_WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob")
 
 
 def is_touched(unread: Unread, before: Sequence[Unread], revision: Revision) -> bool:
@@ -48,27 +45,6 @@ def judge_touched(unread: Unread, before: Sequence[Unread], pair: Pair) -> Unrea
         message = f"{where}: the change breaks {unread.title}: {unread.reason}"
         return evolve(unread, obstacle=Obstacle.INVALID, message=message, fix="")
     return unread
-
-
-def is_leftover(unread: Unread, pair: Pair, new: Repository, revision: Revision) -> bool:
-    """Return whether it is an undeployed overlay of an application that the change deletes.
-
-    Only where Flux or Argo CD deploys other directories is an overlay known to be undeployed.
-    """
-    old = next((each for each in pair.old.releases if each.name == unread.title), None)
-    if unread.obstacle is not Obstacle.FAILED or old is None or old.owner:
-        return False
-    folder = Path(unread.place.file).resolve().parent
-    sources = {Path(each.place.file).resolve().parent for each in old.documents}
-    workloads = {(d.kind, d.name) for d in old.documents if d.kind in _WORKLOAD_KINDS}
-    releases = [release for each in new.environments for release in each.releases]
-    return (
-        bool(workloads)
-        and not any((d.kind, d.name) in workloads for each in releases for d in each.documents)
-        and any(each.owner and each.documents for each in releases)
-        and not all(map(Path.exists, sources))
-        and not any(Path(name).is_relative_to(folder) for name in revision.files)
-    )
 
 
 def removed_unread(pair: Pair, new: Repository) -> Iterator[Unread]:

@@ -10,6 +10,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.comparison.pairing import Pair, pair_environments
+from wavetank.checks.comparison.retired import without_retired
 from wavetank.checks.comparison.revision import Revision
 from wavetank.manifests.documents import Document, digest_of, relocate
 from wavetank.manifests.file_tree import FileTree
@@ -78,7 +79,7 @@ class Versions:
         options: ReadOptions,
         on_progress: Callable[[str], None],
     ) -> None:
-        self._paths, self._tree = paths, FileTree(revision.files)
+        self._paths, self._revision, self._tree = paths, revision, FileTree(revision.files)
         self._renderer = renderer = _LazyRenderer(options, on_progress)
         self.old, before = self._read(self._tree), renderer.seen
         renderer.is_wanted = lambda key: key not in before
@@ -119,10 +120,11 @@ class Versions:
     def _pair(self, old: Repository) -> None:
         """A value that differs between two renderings of the old version is no change."""
         self.old, renderer = old, self._renderer
-        self.pairs = list(pair_environments(old, self.new))
+        new = without_retired(old, self.new, self._revision)
+        self.pairs = list(pair_environments(old, new))
         if any(each.changed for each in self.pairs) and renderer.random & self._replaced:
             renderer.again = renderer.random & self._replaced
-            twins = pair_environments(self._read(self._tree), self.new)
+            twins = pair_environments(self._read(self._tree), new)
             renderer.again = set()
             by_name = {each.new.name: each for each in twins}
             self.pairs = [_without_chance(e, by_name.get(e.new.name, e)) for e in self.pairs]

@@ -1,0 +1,64 @@
+"""Recognizes the files that remain after a change stops deploying them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from attrs import evolve
+
+from wavetank.checks.comparison.pairing import Pair, path_of
+from wavetank.checks.comparison.revision import Revision
+from wavetank.manifests.repository import Environment, Release, Repository
+from wavetank.manifests.unread import Obstacle, Unread
+
+_WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob")
+
+
+def without_retired(old: Repository, new: Repository, revision: Revision) -> Repository:
+    """Drop the unchanged directories that are roots only because what deployed them is gone."""
+    before = [release for each in old.environments for release in each.releases]
+    names = {each.name for each in before}
+    deployed = {d.place.file for each in before if each.owner for d in each.documents}
+
+    def is_retired(release: Release) -> bool:
+        if release.name in names or not path_of(release):
+            return False
+        files = {each.place.file for each in release.documents}
+        return bool(files & deployed) and not _changes(revision, path_of(release), *files)
+
+    def remaining(environment: Environment) -> Environment:
+        gone = set[str]()
+        for each in environment.releases:
+            if each.owner.place.release in gone if each.owner else is_retired(each):
+                gone.add(each.name)
+        kept = tuple(each for each in environment.releases if each.name not in gone)
+        return evolve(environment, releases=kept) if gone else environment
+
+    return evolve(
+        new, environments=tuple(e for e in map(remaining, new.environments) if e.releases)
+    )
+
+
+def _changes(revision: Revision, *paths: str) -> bool:
+    starts = tuple(f"{Path(each).resolve()}/" for each in paths)
+    return any(f"{name}/".startswith(starts) for name in revision.files)
+
+
+def is_leftover(unread: Unread, pair: Pair, new: Repository, revision: Revision) -> bool:
+    """Return whether it is an undeployed overlay of an application that the change deletes.
+
+    Only where Flux or Argo CD deploys other directories is an overlay known to be undeployed.
+    """
+    old = next((each for each in pair.old.releases if each.name == unread.title), None)
+    if unread.obstacle is not Obstacle.FAILED or old is None or old.owner:
+        return False
+    sources = {Path(each.place.file).resolve().parent for each in old.documents}
+    workloads = {(d.kind, d.name) for d in old.documents if d.kind in _WORKLOAD_KINDS}
+    releases = [release for each in new.environments for release in each.releases]
+    return (
+        bool(workloads)
+        and not any((d.kind, d.name) in workloads for each in releases for d in each.documents)
+        and any(each.owner and each.documents for each in releases)
+        and not all(map(Path.exists, sources))
+        and not _changes(revision, path_of(old))
+    )
