@@ -493,3 +493,11 @@ def test_the_files_of_a_retired_application_count_as_removed(judge, container, c
     result, _, change = judge({"k8s/apps/a.yaml": [web, old], **files}, {"k8s/apps/a.yaml": [web]})
     assert (result, change["added"]) == (code, [])
     assert "ConfigMap shop/settings" in change["removed"]
+
+
+@pytest.mark.parametrize(("generator", "code"), [("pullRequest", 0), ("pulRequest", 3)])
+def test_a_generator_that_needs_the_network_is_remote(judge, generator, code):
+    spec = {"generators": [{generator: {}}]}
+    previews = obj("ApplicationSet", "previews", "argoproj.io/v1alpha1", spec=spec)
+    result, _, change = judge([settings()], [settings(), previews], "--skip-remote")
+    assert result == code and change["unread" if code else "excluded"]

@@ -32,6 +32,7 @@ from wavetank.manifests.unread import Obstacle
 
 _Parameters = dict[str, Any]
 _TAG = re.compile(r"\{\{\s*([^{}]*?)\s*}}")
+_REMOTE = ("pullRequest", "scmProvider", "clusterDecisionResource", "plugin")
 _FIX = "save the output of `argocd appset generate -o yaml`, and --exclude the ApplicationSet"
 
 
@@ -71,7 +72,8 @@ class _Generators:
         }
         if name not in methods:
             reason = f"its {name} generator needs a running system"
-            raise NotRendered(reason, _FIX, Obstacle.UNAVAILABLE)
+            remote = self.draft.space.renderer.remote("").obstacle
+            raise NotRendered(reason, _FIX, remote if name in _REMOTE else Obstacle.UNAVAILABLE)
         found = list(methods[name](spec))
         if values := spec.get("values", {}):
             found = [each | {"values": self.fill(values, each)} for each in found]
