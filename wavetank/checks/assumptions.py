@@ -20,6 +20,7 @@ class Assumption(Enum):
     ATTACHED = "the StorageClass attaches its volumes"
     NO_PROVISIONER = "the cluster has no other volume or provisioner"
     NODES = "the cluster has no other suitable node"
+    SEVERAL_NODES = "several nodes have the labels and devices that the pods need"
     NO_LABELS = "nothing else labels the pods or their namespace"
     NO_GRANTS = "no other binding grants the access"
     CONTROLLER = "no other controller handles it"

@@ -14,7 +14,12 @@ from attrs import evolve
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.severities import lower_if_routine
-from wavetank.inventory.counterparts import find_counterpart, is_own_part, namesakes_of
+from wavetank.inventory.counterparts import (
+    find_counterpart,
+    find_unlisted_file,
+    is_own_part,
+    namesakes_of,
+)
 from wavetank.inventory.suppliers import find_declaration, find_supplier
 from wavetank.inventory.workloads import kind_and_key_of, split_title
 from wavetank.manifests import Manifests
@@ -88,6 +93,14 @@ def _with_origin(finding: ManifestFinding, manifests: Manifests) -> ManifestFind
     if finding.meant:
         is_new = manifests.extent is Extent.CHANGE
         return finding if is_new else evolve(finding, supplier=find_declaration(*wanted))
+    if file := find_unlisted_file(*wanted):
+        return evolve(
+            finding,
+            story=(*finding.story, f"{file} defines it, but no kustomization lists that file"),
+            suggestion=f"add {Path(file).name} to the resources of its kustomization",
+            meant=finding.missing,
+            supplier=find_declaration(*wanted),
+        )
     meant = find_counterpart(*wanted)
     supplier = find_supplier(*wanted, by_name=bool(meant))
     return evolve(finding, supplier=supplier, meant="" if supplier else meant)
@@ -105,7 +118,7 @@ def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Ass
             yield Assumption.NAMESPACE
         if not (finding.meant or is_own_part(manifests, finding.missing, finding.about)):
             yield Assumption.COMPLETE
-    if any(_is_unread(manifests, each, finding.about) for each in RESOLVED_BY.get(kind, ())):
+    if any(_is_unread(manifests, each, finding) for each in RESOLVED_BY.get(kind, ())):
         yield Assumption.UNREAD
     if kind in INTERFERENCE and _may_never_meet(finding, manifests):
         yield Assumption.TOGETHER
@@ -113,9 +126,9 @@ def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Ass
         yield Assumption.NODES  # such a Node only sets labels or taints
 
 
-def _is_unread(manifests: Manifests, kind: str, about: str) -> bool:
+def _is_unread(manifests: Manifests, kind: str, finding: ManifestFinding) -> bool:
     """Return whether the namespace has an object of this kind that is invalid or checked apart."""
-    namespace = split_title(about)[1]
+    about, namespace = finding.about, split_title(finding.about)[1]
     if any(split_title(e.title)[:2] in ((kind, namespace), (kind, "")) for e in manifests.unread):
         return True
     if kind == "NetworkPolicy" and any(
@@ -123,9 +136,11 @@ def _is_unread(manifests: Manifests, kind: str, about: str) -> bool:
     ):
         return True
     own = set(map(kind_and_key_of, manifests.of_kind(kind)))
-    return not releases_of(manifests).is_floating(about) and any(
-        each.startswith(f"{kind} {namespace}/") for each in manifests.elsewhere.keys() - own
-    )
+    others = [e for e in manifests.elsewhere.keys() - own if e.startswith(f"{kind} {namespace}/")]
+    if kind == "HorizontalPodAutoscaler" and finding.mentions:  # it is named after its target
+        words = {word for each in finding.mentions for word in split_title(each)[2].split("-")}
+        others = [each for each in others if words & {*split_title(each)[2].split("-")}]
+    return bool(others) and not releases_of(manifests).is_floating(about)
 
 
 def _may_never_meet(finding: ManifestFinding, manifests: Manifests) -> bool:
@@ -137,7 +152,7 @@ def _may_never_meet(finding: ManifestFinding, manifests: Manifests) -> bool:
     involved = (finding.about, finding.subject, *finding.mentions, *objects)
     if len({releases.is_deployed(each) for each in involved if releases.place_of(each)}) > 1:
         return True
-    is_global = finding.type.id == "host-port-conflict"
+    is_global = finding.type.id in ("host-port-conflict", "install-waits-for-hook")
     places = (
         releases.place_of(each)
         for each in involved

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
-from wavetank.inventory.similar_names import is_typo, is_variant
-from wavetank.inventory.suppliers import declared_names, has_outside_secrets
+import re
+from pathlib import Path
+
+from wavetank.inventory.similar_names import is_variant
+from wavetank.inventory.suppliers import declared_names, has_outside_secrets, is_misspelling
 from wavetank.inventory.workloads import all_pod_sources, split_title
 from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
@@ -38,9 +41,26 @@ def find_counterpart(manifests: Manifests, title: str, user: str) -> str:
         if (its_kind, its_namespace) != (kind, namespace):
             continue
         is_comparable = kind not in _PER_USER_KINDS and releases.are_together(user, each)
-        if is_typo(name, its_name) or (is_comparable and is_variant(name, its_name)):
+        if is_misspelling(manifests, name, its_name) or (
+            is_comparable and is_variant(name, its_name)
+        ):
             return each
     return ""
+
+
+def find_unlisted_file(manifests: Manifests, title: str, user: str) -> str:
+    """Return a file beside ``user`` that defines the object, but that its kustomization omits.
+
+    That is no evidence for Secrets and samples, which are left out in order to be applied by hand.
+    """
+    wanted, place = split_title(title)[::2], releases_of(manifests).place_of(user)
+    if place is None or wanted[0] == "Secret":
+        return ""
+    files = (
+        Path(each.place.file) for each in manifests.unlisted if wanted == (each.kind, each.name)
+    )
+    beside = (each for each in files if each.parent == Path(place.file).parent)
+    return next((str(e) for e in beside if not re.search("ample|template", e.name)), "")
 
 
 def is_own_part(manifests: Manifests, title: str, user: str) -> bool:
@@ -50,6 +70,10 @@ def is_own_part(manifests: Manifests, title: str, user: str) -> bool:
     if kind != "Secret" and any(
         releases.are_together(user, each) or (is_deployed and kind == "Gateway")
         for each in namesakes_of(manifests, title)
+    ):
+        return True
+    if is_deployed and any(
+        _is_kept_for(manifests, each, user) for each in namesakes_of(manifests, title)
     ):
         return True
     if kind == "ConfigMap" and has_outside_secrets(manifests):
@@ -65,3 +89,15 @@ def is_own_part(manifests: Manifests, title: str, user: str) -> bool:
             for each in all_pod_sources(manifests)
         )
     )
+
+
+def _is_kept_for(manifests: Manifests, namesake: str, user: str) -> bool:
+    """Return whether an object in another namespace shows that Git should hold the user's too.
+
+    It does if it is below the user's directory, or is a Secret that is deployed with the user.
+    """
+    releases = releases_of(manifests)
+    if namesake.startswith("Secret "):
+        return releases.are_together(user, namesake)
+    its, own = releases.place_of(namesake), releases.place_of(user)
+    return bool(its and own and Path(its.file).is_relative_to(Path(own.file).parent))

@@ -72,7 +72,15 @@ def find_supplier(
         found = THE_CLUSTER
     prefix = title.removesuffix(name)
     beside = (e.removeprefix(prefix) for e in declared_names(manifests) if e.startswith(prefix))
-    return "" if found and any(is_typo(name, each) for each in beside) else found
+    return "" if found and any(is_misspelling(manifests, name, each) for each in beside) else found
+
+
+def is_misspelling(manifests: Manifests, name: str, other: str) -> bool:
+    """Return whether names differ by a typo, and not as two workloads do: radarr and readarr."""
+    if not is_typo(name, other):
+        return False
+    words = {word for each in all_pod_sources(manifests) for word in each.name.split("-")}
+    return not {*name.split("-")} ^ {*other.split("-")} <= words
 
 
 def find_declaration(manifests: Manifests, title: str, user: str) -> str:

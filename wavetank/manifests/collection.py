@@ -60,6 +60,7 @@ class Manifests:
     - ``elsewhere``: by title, the objects of releases that are checked separately, but may run in
       the same cluster. Each is also listed in the namespace ``*``. "" stands for any object.
     - ``unseen_pods``: the workloads among those, and the invalid ones, as they are written.
+    - ``unlisted``: the objects in files that the kustomization beside them omits.
     - ``extent``: whether anything else may be installed with them.
     """
 
@@ -79,6 +80,7 @@ class Manifests:
     unread: tuple[Unread, ...] = field(default=(), kw_only=True)
     elsewhere: dict[str, SourceLocation] = field(factory=dict, kw_only=True, repr=False)
     unseen_pods: tuple[Document, ...] = field(default=(), kw_only=True, repr=False)
+    unlisted: tuple[Document, ...] = field(default=(), kw_only=True, repr=False)
     extent: Extent = field(default=Extent.WHOLE, kw_only=True)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 

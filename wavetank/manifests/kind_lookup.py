@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from difflib import SequenceMatcher
+from difflib import SequenceMatcher, get_close_matches
 
 from attrs import evolve
 
@@ -25,6 +25,12 @@ def qualified_kind(item: Located) -> str:
     group, slash, _ = string_of(item.value.get("apiVersion")).rpartition("/")
     kind = string_of(item.value.get("kind"))
     return f"{kind}.{group}" if slash and "." in group else kind
+
+
+def is_misspelt_kind(kind: str) -> bool:
+    """Return whether it is nearly a built-in kind, unlike OpenShift's Route or DeploymentConfig."""
+    known = [each.lower() for each in KINDS]
+    return bool(get_close_matches(kind[:100].lower(), known, 1, 0.85))
 
 
 def resolve_kind(item: Located, place: SourceLocation, defined: Defined) -> Kind | None:

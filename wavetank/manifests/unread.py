@@ -39,6 +39,7 @@ class Unread:
     - ``is_invalid``: it holds no other object than its title names, as an invalid document does.
     - ``digest``: changes whenever its definition does.
     - ``message``, ``defect``: for bad input, the whole error message and its type.
+    - ``kinds``: the only kinds that it is expected to hold, if that is known.
     """
 
     title: str
@@ -51,6 +52,7 @@ class Unread:
     obstacle: Obstacle = field(default=Obstacle.UNAVAILABLE, kw_only=True)
     message: str = field(default="", kw_only=True)
     defect: Defect = field(default=Defect.OTHER, kw_only=True)
+    kinds: tuple[str, ...] = field(default=(), kw_only=True)
 
     @classmethod
     def of_error(cls, file: str, error: BadInput, content: object = "") -> Unread:
@@ -90,6 +92,8 @@ class Unread:
         """Return whether it may contain such an object. Cluster-scoped ones have no namespace."""
         if self.namespace and namespace and self.namespace != namespace:
             return False
+        if self.kinds:
+            return kind in self.kinds
         if not self.is_invalid:
             return True
         own_kind, _, key = self.title.partition(" ")

@@ -122,12 +122,13 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
         ]
         if resource and "averageUtilization" in wanted and without_request:
             meta = scaler.metadata
+            effect = " on that metric, and never down" * (len(scaler.spec.metrics) > 1)
             yield ManifestFinding(
                 NO_METRIC,
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} scales on "
                     f"{resource} utilization, but container {without_request[0]} of "
-                    f"{target.title} has no {resource} request, so it never scales",
+                    f"{target.title} has no {resource} request, so it never scales{effect}",
                 ),
                 f"set resources.requests.{resource} on every container",
                 about=kind_and_key_of(target.template_of),

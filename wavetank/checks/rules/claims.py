@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from attrs import evolve
@@ -31,6 +32,7 @@ from wavetank.inventory.workloads import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.read import Extent
 from wavetank.manifests.releases import releases_of
+from wavetank.model.api.carried import within
 from wavetank.model.api.claims import class_name
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
@@ -171,6 +173,12 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             releases_of(manifests).is_chart(workload.template_of)  # some of its users' classes do
             or any(_is_exclusive(each) or is_storage_known(manifests, each) for each in claims)
         )
+        if not any(map(_is_exclusive, claims)):
+            if any(_has_one_node(manifests, each) for each in claims):
+                continue
+            assumes += Assumption.SEVERAL_NODES.unless(
+                manifests.of_kind("Node") or not _needs_hardware(workload)
+            )
         if workload.replicas > 1:
             yield evolve(_report_shared_claim(workload, claims), assumes=assumes)
         strategy = workload.template_of.spec.strategy
@@ -197,6 +205,24 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                     workload, claims, rollout_action(workload.template_of)
                 ),
             )
+
+
+def _has_one_node(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
+    """Return whether the claim names a volume whose node affinity keeps all pods on one node."""
+    for volume in manifests.of_kind("PersistentVolume"):
+        if volume.metadata.name == claim.spec.rest.get("volumeName"):
+            terms = within(volume.spec.rest, "nodeAffinity", "required").get("nodeSelectorTerms")
+            rules = (each for term in terms or () for each in term.get("matchExpressions") or ())
+            hosts = {v for e in rules if e["key"] == HOSTNAME_LABEL for v in e.get("values") or ()}
+            return len(hosts) == 1
+    return False
+
+
+def _needs_hardware(workload: Workload) -> bool:
+    """Return whether its pods ask for a device, which often only one node has."""
+    spec = workload.spec
+    names = (*spec.node_selector, *(name for each in spec.containers for name in each.limits))
+    return any(re.search("gpu|usb|serial|zigbee|zwave|coral|device", each) for each in names)
 
 
 def _is_exclusive(claim: PersistentVolumeClaim) -> bool:

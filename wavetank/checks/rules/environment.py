@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.inventory.admission import Admission
@@ -19,11 +20,11 @@ from wavetank.inventory.container_settings import (
     environment_of,
     pod_spec_path,
 )
-from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.quantity import format_amount, parse_quantity
 
 DUPLICATE = FindingType("env-duplicate", "Environment variable is set twice")
@@ -132,6 +133,7 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
             sources = environment_of(manifests, workload.namespace, container)
             for heap in _heaps(sources | {"its command": command_line_of(container)}, limit):
                 if heap.size >= limit:
+                    is_shared = _is_for_other_program(manifests, workload, container, heap, limit)
                     yield ManifestFinding(
                         HEAP,
                         (
@@ -145,8 +147,23 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
                         Severity.WARNING,
                         about=kind_and_key_of(workload.template_of),
                         subject=f"container {container.name}",
+                        assumes=Assumption.BEHAVIOUR.unless(not is_shared),
                         field_path=f"{path}.resources.limits.memory",
                     )
+
+
+def _is_for_other_program(
+    manifests: Manifests, workload: Workload, container: Container, heap: Heap, limit: int
+) -> bool:
+    """Return whether the container shares the variable with another image that has more memory."""
+    is_stated = any(each["name"] == heap.source for each in container.rest.get("env") or ())
+    return any(
+        other.image != container.image
+        and not 0 < other.limits.get("memory", 0) <= limit
+        and heap.setting in environment_of(manifests, each.namespace, other).get(heap.source, "")
+        for each in ((workload,) if is_stated else all_pod_sources(manifests))
+        for other in each.spec.containers
+    )
 
 
 def check_scratch_volumes(manifests: Manifests) -> Iterator[ManifestFinding]:

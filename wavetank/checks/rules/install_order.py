@@ -224,7 +224,14 @@ def _is_later(manifests: Manifests, source: Any, workload: Workload) -> bool:
     own, other = _phase(waiter), _phase(source)
     if own is None or other is None or other <= own or waiter.metadata.uid or not is_awaited:
         return False
-    return not releases_of(manifests).are_separate(waiter, source)
+    releases = releases_of(manifests)
+    if releases.of(waiter).startswith("Kustomization "):
+        return False  # Flux knows neither hooks nor waves
+    if releases.of(waiter).startswith("HelmRelease "):
+        marks = *annotations_of(waiter), *annotations_of(source)
+        if HELM_HOOK not in marks:
+            return False
+    return not releases.are_separate(waiter, source)
 
 
 def _report_late(need: Need, source: Any) -> ManifestFinding:

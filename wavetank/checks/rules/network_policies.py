@@ -30,6 +30,7 @@ from wavetank.invariants.statements import (
 )
 from wavetank.inventory.addresses import Address
 from wavetank.inventory.calls import Call, all_calls, calls_in_secrets, template_pod
+from wavetank.inventory.container_settings import is_database
 from wavetank.inventory.workloads import Workload, all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of, within
@@ -433,6 +434,7 @@ def _report(
         (request_service(service, port),),
         Reason.DENIED,
     )
+    is_closed_database = weight is Severity.WRONG and is_database(target.spec.containers[0])
     subject = f"Service {key_of(service)} port {port.port}"
     finding = ManifestFinding(
         UNREACHABLE,
@@ -440,7 +442,7 @@ def _report(
         fix,
         weight,
         subject=subject,
-        assumes=Assumption.CLIENTS.unless(remark),
+        assumes=Assumption.CLIENTS.unless(remark or is_closed_database),
         mentions=(target.kind_and_key,),
     )
     is_shown = weight is Severity.WRONG

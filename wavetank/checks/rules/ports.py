@@ -75,6 +75,9 @@ IMAGE_HEALTH_PORTS = {
 }
 """The ports that programs open for probes by default, by a part of the image's name."""
 
+INJECTED_PORTS = ("http-envoy-prom", "linkerd-admin", "dapr-http", "dapr-grpc", "dapr-metrics")
+"""The names of the ports of sidecars that a webhook adds."""
+
 CONTROLLER_HEALTH_PORT = 8081
 """The health port of programs built with controller-runtime."""
 
@@ -289,7 +292,7 @@ def _check_target_port(
     ports = [
         each for workload in serving for c in _long_running_containers(workload) for each in c.ports
     ]
-    if _reaches(port, ports):
+    if _reaches(port, ports) or target in INJECTED_PORTS:
         return
     is_headless = service.spec.cluster_ip == "None"
     is_secondary = any(_reaches(each, ports) for each in service.spec.ports)

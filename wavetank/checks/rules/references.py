@@ -149,7 +149,7 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
 
 
-_ROLE_LABEL = re.compile("active|leader|master|primary|replica|standby")
+_ROLE_LABEL = re.compile("active|leader|master|primary|replica|standby|follower|slave|secondary")
 """Matches the role labels that pods set on themselves, as those of Vault and Patroni do."""
 
 
@@ -168,7 +168,12 @@ def _judge_empty_service(
     workloads = all_pod_sources(manifests)
     for each in (w for w in workloads if w.namespace == meta.namespace):
         lacking = [key for key in wanted if each.labels.get(key) != wanted[key]]
-        if len(lacking) == len(wanted) or any(key in each.labels for key in lacking):
+        if len(lacking) == len(wanted):
+            continue
+        if any(key in each.labels for key in lacking):
+            is_role = all("role" in key and _ROLE_LABEL.search(wanted[key]) for key in lacking)
+            if is_role and grants(manifests, ("patch", "update"), ("pods",)):
+                return None, ""  # the template has the role with which a pod starts
             continue
         if sets_labels(manifests, each, lacking):
             return None, ""
@@ -279,7 +284,9 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 subject=f"Service {space}/{name}",
                 missing="" if service else f"Service {space}/{name}",
                 assumes=Assumption.STRICT_INGRESS.unless(
-                    service is None or all(e.target_port != port for e in service.spec.ports)
+                    service is None
+                    or _is_for_traefik(ingress)
+                    or all(e.target_port != port for e in service.spec.ports)
                 ),
                 about=kind_and_key_of(ingress),
                 experiment=Experiment(
@@ -288,6 +295,12 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                     (request_ingress(f"{space}/{name}", port),),
                 ),
             )
+
+
+def _is_for_traefik(ingress: Any) -> bool:
+    """Traefik matches a backend only with a Service's ports, unlike ingress-nginx."""
+    older = ingress.metadata.annotations.get("kubernetes.io/ingress.class", "")
+    return "traefik" in (ingress.spec.rest.get("ingressClassName") or older)
 
 
 def _backends(spec: Any) -> Iterator[tuple[str, Any]]:

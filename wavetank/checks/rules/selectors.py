@@ -71,6 +71,12 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
+def _is_idle(workload: Workload) -> bool:
+    spec = workload.template_of.spec
+    is_parked = getattr(spec, "replicas", 1) == 0 and not workload.scaled_by
+    return is_parked or bool(getattr(spec, "suspend", False))
+
+
 def _is_other_program(server: Workload, other: Workload) -> bool:
     images = set(map(image_name_of, server.spec.containers))
     return "Job" in other.kind or images.isdisjoint(map(image_name_of, other.spec.containers))
@@ -86,7 +92,9 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
         for port in service.spec.ports if len(reached) > 1 else ():
             target = port.target_port or port.port
             with_port = [each for each in reached if lists_port(each, target)]
-            without_port = [each for each in reached if not lists_port(each, target)]
+            without_port = [
+                each for each in reached if not (lists_port(each, target) or _is_idle(each))
+            ]
             if service.spec.cluster_ip == "None":  # it routes nothing, and a Job's address is brief
                 without_port = [each for each in without_port if "Job" not in each.kind]
             if with_port and without_port and isinstance(target, int):

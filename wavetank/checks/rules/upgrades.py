@@ -79,7 +79,9 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
                         "use only labels that are the same in every version there",
                         Severity.WARNING,
                         subject=path,
-                        assumes=Assumption.EDITED_IN_PLACE.unless(place and place.template),
+                        assumes=Assumption.EDITED_IN_PLACE.unless(
+                            place and place.template and any("." in labels[key] for key in keys)
+                        ),
                         about=title,
                         field_path=f"{path}.{keys[0]}",
                     )

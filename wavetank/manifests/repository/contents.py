@@ -12,11 +12,11 @@ from attrs import evolve, field, frozen
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document, digest_of, string_of
 from wavetank.manifests.file_tree import SUFFIXES
-from wavetank.manifests.located_yaml import Defect, ReaderWarning, SourceLocation
+from wavetank.manifests.kind_lookup import is_misspelt_kind
+from wavetank.manifests.located_yaml import Defect, Located, ReaderWarning, SourceLocation
 from wavetank.manifests.read import Manifests, read_documents
+from wavetank.manifests.repository.setup_steps import INSTRUCTIONS
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.model.api.causes import nearest
-from wavetank.model.api.rows import KINDS
 from wavetank.support.errors import BadInput
 from wavetank.support.namespaces import current_namespace
 
@@ -24,6 +24,8 @@ PLACEHOLDER = re.compile(
     r"\$[{(]?[A-Za-z_]|\{\{|#\{|<[\w #:/.-]+>|__[A-Z]\w*__|%\w+%|ENC\[|[.-]invalid\b"
     r"|\b(op|vault|ref\+\w+)://|(?i:change|replace)[-_ ]?(?i:me|with)|PLACEHOLDER|YOUR[-_]"
     r"|^[A-Z]+(_[A-Z0-9]+)+$|[a-z]-[A-Z]{4,}\b|\b[A-Z]{4,}-[a-z]"
+    r"|\(\(.+\)\)|\{\w*}|\[[\w -]+]|@[\w.-]+@|%[sd(]|<.+>|\.\.\.|\b_[A-Z_]+_\b|^[?*]{3}"
+    r"|(?i:\b(your|insert|enter|fill)[_ ]|[_ ]here\b|\bx{3,}\b|\bx\.x\b)|\b(TODO|TBD|FIXME)\b"
 )
 """Marks a value that a script or a tool replaces before the manifest is applied."""
 
@@ -31,6 +33,11 @@ WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob", "Rollout.
 
 VALUES_FIX = "if the chart needs values, pass --values CHART=FILE"
 RENDER_FIX = "render it into a file, and --exclude its source"
+
+PARTIAL_FIX = "correct it, or --exclude it if it is a patch or an example"
+
+_MAX_CRON_JOB_NAME = 52
+"""The lowest limit on the length of a name."""
 
 _MERGED = re.compile(r'(?i)fluxcd\.io/ssa": "merge|ServerSideApply=true')
 _LACKS_A_PART = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
@@ -92,9 +99,30 @@ class Release:
         if self.may_lack_values and node and any(map(_LACKS_A_PART.search, values)):
             return evolve(invalid, obstacle=Obstacle.FAILED, fix=VALUES_FIX)
         if self.may_be_partial:
-            fix = "correct it, or --exclude it if it is a patch or an example"
-            return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
+            return evolve(invalid, obstacle=Obstacle.FAILED, fix=PARTIAL_FIX)
         return invalid
+
+    def as_partial(self) -> Release:
+        """Return it as patches, examples or test data, which need not even parse."""
+        unread = (
+            evolve(each, obstacle=Obstacle.FAILED, fix=PARTIAL_FIX)
+            if each.obstacle is Obstacle.INVALID
+            else each
+            for each in self.unread
+        )
+        return evolve(self, may_be_partial=True, unread=tuple(unread))
+
+    def keeps_replicas_of(self, document: Document) -> bool:
+        """Return whether Argo CD is told to leave a workload's ``spec.replicas`` as it is."""
+        owner = self.owner
+        if owner is None or "RespectIgnoreDifferences=true" not in owner.text:
+            return False
+        return any(
+            each.get("kind") in ("*", document.get("kind"))
+            and each.get("name") in ("", document.name)
+            and re.search("spec.replicas|kube-controller-manager", each.text)
+            for each in owner.each("spec.ignoreDifferences")
+        )
 
 
 @frozen(eq=False)
@@ -104,6 +132,7 @@ class Environment:
     ``neighbours`` are the other releases of the repository that may run there too.
     ``created`` locates the scripts and instructions that create further objects, by kind and name.
     ``is_discovered``: it was put together from a repository, and not given by the user.
+    ``unlisted`` are the objects in files that the kustomization beside them omits.
     """
 
     name: str
@@ -111,6 +140,7 @@ class Environment:
     neighbours: tuple[Release, ...] = ()
     created: Mapping[tuple[str, str], SourceLocation] = field(factory=dict)
     is_discovered: bool = False
+    unlisted: tuple[Document, ...] = ()
 
     @property
     def digest(self) -> str:
@@ -145,17 +175,25 @@ class Environment:
             yield VALUES_FIX
         if document.kind == "Secret" and invalid.place.path.startswith("data"):
             yield "encode the value, or --exclude the file if it is to be filled in"
-        if document.place.release:
-            return
-        value = string_of(document.item.find(invalid.place.path)[0])
-        if value.isupper() and value.isalpha() and not invalid.place.path.endswith("protocol"):
+        path = invalid.place.path
+        node, rest = document.item.find(path)
+        if invalid.defect is not Defect.UNKNOWN_FIELD and not rest and _is_blank(node, path):
             yield "correct it, or substitute the value first if it is a placeholder"
+        if owner.tool == "helm":
+            chart, value = document.place.template.partition("/")[0], string_of(node)
+            if len(value) > _MAX_CRON_JOB_NAME and value.startswith(f"{chart}-{chart}"):
+                yield "it fits with a shorter release name; set fullnameOverride with --values"
+            return
+        if document.place.release:
+            if is_incomplete and (_is_fragment(document) or path.endswith("].namespace")):
+                yield "correct it, or --exclude it if it is a base that an overlay completes"
+            return
         if invalid.defect is Defect.CONFLICT:
             yield "correct it, or --exclude one of the files if they are alternatives"
-        if not document.is_built_in and not nearest(document.kind, KINDS):
+        if not document.is_built_in and not is_misspelt_kind(document.kind):
             yield "correct it, or --exclude it if it is for another tool or CRD version"
         if is_incomplete and _is_fragment(document):
-            yield "correct it, or --exclude it if it is a patch or an example"
+            yield PARTIAL_FIX
 
     @property
     def documents(self) -> list[Document]:
@@ -177,9 +215,12 @@ class Environment:
         rejected = [each for each in documents if each.title in titles]
         near = [document for each in self.neighbours for document in each.documents]
         elsewhere = {title: each.place for each in near for title in _supplied_by(each)}
-        for kind, name in sorted(self.created.keys() - {(d.kind, d.name) for d in documents}):
+        declared = {(each.kind, each.name) for each in documents}
+        for (kind, name), place in sorted(self.created.items()):
+            if (kind, name) in declared and INSTRUCTIONS.search(place.file):
+                continue  # they describe the manifest, or how it was made
             for namespace in ("*", current_namespace()):
-                elsewhere[f"{kind} {namespace}/{name}"] = self.created[kind, name]
+                elsewhere[f"{kind} {namespace}/{name}"] = place
         hosts = [each.place for each in near if each.kind in WORKLOAD_KINDS]
         if hosts and not any(each.kind in WORKLOAD_KINDS for each in documents):
             elsewhere[""] = hosts[0]  # it only adds to another environment
@@ -189,7 +230,15 @@ class Environment:
             files=len({each.place.file for each in documents}),
             warnings=(*written, *found.warnings),
             unread=(*_unread_of(self.releases), *invalid),
+            sized=found.sized
+            - {
+                d.title
+                for each in self.releases
+                for d in each.documents
+                if each.keeps_replicas_of(d)
+            },
             elsewhere=elsewhere,
+            unlisted=self.unlisted,
             unseen_pods=tuple(each for each in (*rejected, *near) if each.pod_labels),
         )
 
@@ -224,6 +273,15 @@ class Repository:
                 f"{', '.join(paths)}: the input has {count} environments ({names}); pass the "
                 f"directories of one, or {otherwise}"
             )
+
+
+def _is_blank(node: Located, path: str) -> bool:
+    """Return whether a field is left to be filled in: empty, ``{name}``, or a word in capitals."""
+    if isinstance(node.value, dict):
+        return [(each.value, each.line) for each in node.value.values()] == [(None, node.line)]
+    is_choice = path.endswith(("protocol", "type", "Policy", "apiVersion", "kind"))
+    has_capitals = re.search(r"^[A-Z]+$|(?<![^\W_])[A-Z]{4,}(?![a-z])", string_of(node))
+    return not is_choice and (node.value in (None, "") or bool(has_capitals))
 
 
 def _is_fragment(document: Document) -> bool:

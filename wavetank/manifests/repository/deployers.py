@@ -39,6 +39,7 @@ DEPLOYERS: dict[str, Callable[[Draft, Document, KnownObjects], None]] = {
     "Release.helm.crossplane.io": _unsupported,
     "ResourceSet.fluxcd.controlplane.io": _unsupported,
     "Subscription.operators.coreos.com": _unsupported,
+    "Template": _unsupported,  # OpenShift's, in its old group
     "Template.template.openshift.io": _unsupported,
 }
 

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from attrs import evolve, frozen
 
+from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import SUFFIXES, FileTree
 from wavetank.manifests.files import read_texts
 from wavetank.manifests.located_yaml import SourceLocation
@@ -32,7 +33,12 @@ from wavetank.manifests.repository.helm import (
 from wavetank.manifests.repository.kustomize import FILE_NAMES, Build
 from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
-from wavetank.manifests.repository.setup_steps import SETUP_FILE, created_objects
+from wavetank.manifests.repository.setup_steps import (
+    INSTRUCTIONS,
+    SETUP_FILE,
+    created_objects,
+    embedded_objects,
+)
 from wavetank.manifests.repository.substitution import substitute_known
 from wavetank.manifests.repository.unopened import empty_submodules, packaged_chart_name
 from wavetank.manifests.repository.workspace import Draft, Workspace
@@ -42,7 +48,12 @@ from wavetank.support.errors import BadInput
 
 DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
 _ASIDE = re.compile(
-    r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|[._]?archived?|\.github)(/|$)"
+    r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|[._]?archived?|\.github"
+    r"|[._]?(obsolete|deprecated))(/|$)"
+)
+_TEST_DATA = re.compile(
+    r"(^|/)(_*test[-_]?(data|cases|files|assets|resources)|[\w-]*fixtures_*|__tests__|golden"
+    r"|src/test/resources|(invalid|broken|malformed)[\w-]*)(/|$)"
 )
 _VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
 _PATCH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
@@ -84,7 +95,10 @@ def read_repository(
     found = group_roots(roots)
     is_one_release = len(roots) == 1 and not roots[0].releases[0].name.startswith("directory ")
     is_discovered = len(found) > 1 or (survey.is_project and not is_one_release)
-    environments = tuple(evolve(e, created=created, is_discovered=is_discovered) for e in found)
+    environments = tuple(
+        evolve(e, created=created, is_discovered=is_discovered, unlisted=tuple(survey.unlisted))
+        for e in found
+    )
     return Repository(environments, tuple(dict.fromkeys(space.passed_over)))
 
 
@@ -113,6 +127,7 @@ class _Survey:
         self.foreign: list[str] = []
         self.setup_files: list[str] = []
         self.unread: list[Unread] = []
+        self.unlisted: list[Document] = []
         self.in_builds: set[str] = set()
         self.seen: set[str] = set()
         self.dependencies: set[str] = set()
@@ -150,7 +165,11 @@ class _Survey:
             self.seen.add(os.path.abspath(path))
             if problem:
                 error = BadInput(f"{path}: cannot be read: {problem}")
-                self.unread.append(Unread.of_error(path, error))
+                unread = Unread.of_error(path, error)
+                if self.is_project and not (path.endswith(SUFFIXES) or os.path.exists(path)):
+                    fix = "create the link's target, or --exclude it"  # such as a build's output
+                    unread = evolve(unread, obstacle=Obstacle.FAILED, fix=fix)
+                self.unread.append(unread)
             elif not self.add_marker(path):
                 (self.foreign if is_foreign else self.space.files).append(path)
         for path in filter(self._includes, empty_submodules(self.space, top)):
@@ -174,8 +193,9 @@ class _Survey:
                 charts.add(self.space.settings(marker).get("name"))
         return {
             key: SourceLocation(path, 1, 1)
-            for path in self.setup_files
-            for key in created_objects(self._content(path).decode(errors="replace"), charts)
+            for path in sorted(self.setup_files, key=lambda each: not INSTRUCTIONS.search(each))
+            for text in (self._content(path).decode(errors="replace"),)
+            for key in (*created_objects(text, charts), *embedded_objects(path, text))
         }
 
     def _includes(self, path: str) -> bool:
@@ -203,7 +223,20 @@ class _Survey:
         """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
         if not (self.is_project or self.charts or self.kustomizations):
             return False
-        return all(_ASIDE.search(os.path.relpath(folder, top)) for top in self.tops)
+        return self._is_in(_ASIDE, folder) or self._is_test_data(folder)
+
+    def _is_in(self, pattern: re.Pattern[str], folder: str) -> bool:
+        return all(pattern.search(os.path.relpath(folder, top)) for top in self.tops)
+
+    def _is_test_data(self, folder: str) -> bool:
+        """Return whether it may be wrong on purpose. Beside code, ``test`` is no environment."""
+        has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.tops)
+        is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
+        return self.is_project and (is_test or self._is_in(_TEST_DATA, folder))
+
+    def _finish(self, draft: Draft, folder: str) -> tuple[Release]:
+        release = draft.finish()
+        return (release.as_partial() if self._is_test_data(folder) else release,)
 
     def _content(self, path: str) -> bytes:
         try:
@@ -295,7 +328,7 @@ class _Survey:
             draft.add(Build(draft, folder).run())
         is_placed = any(each.get("metadata.namespace") for each in draft.documents)
         is_separate = self._is_aside(folder) or not (is_placed or self._is_top(folder))
-        return [Root(folder, (draft.finish(),), is_separate, not self._is_top(folder))]
+        return [Root(folder, self._finish(draft, folder), is_separate, not self._is_top(folder))]
 
     def _charts(self) -> Iterator[_Candidate]:
         space, parts = self.space, self.dependencies
@@ -351,7 +384,7 @@ class _Survey:
             self.templates.update(each for each in files if not each.startswith(own))
             if not (draft.documents or draft.unread):
                 raise NotRendered("it renders no objects", VALUES_FIX, Obstacle.UNAVAILABLE)
-        return [Root(path, (draft.finish(),), not self._is_top(folder))]
+        return [Root(path, self._finish(draft, folder), not self._is_top(folder))]
 
     def _directories(self) -> Iterator[_Candidate]:
         folders: dict[str, list[str]] = {}
@@ -365,6 +398,7 @@ class _Survey:
                 found = read_file(self.space, path)
                 if found.documents or found.unread:
                     self._leave_out(path, "no kustomization lists it")
+                    self.unlisted += found.documents
             else:
                 folders.setdefault("" if self._is_top(folder) else folder, []).append(path)
         named = folders.pop("", [])
@@ -379,11 +413,13 @@ class _Survey:
             yield _Candidate(folder, tuple(files), partial(self._read_directory, folder), deploys)
 
     def _has_bundles(self, files: Sequence[str]) -> bool:
-        """Return whether a file repeats several workloads, as another way to install them does."""
+        """Return whether files repeat workloads several times, as other ways to install do."""
         seen: set[object] = set()
+        repeats = 0
         for path in files:
             own = {d.key for d in read_file(self.space, path).documents if d.kind in WORKLOAD_KINDS}
-            if len(own & seen) > 1:
+            repeats = len(own & seen) + repeats * self.is_project
+            if repeats > 1:
                 return True
             seen |= own
         return False
@@ -415,7 +451,7 @@ class _Survey:
                 if last[d.key] == d.place.file or not d.get("metadata.name")
             )
             release = evolve(release, documents=tuple(once))  # files may repeat what they share
-            release = evolve(release, may_be_partial=is_aside or is_patch)
+            release = release.as_partial() if is_aside else evolve(release, may_be_partial=is_patch)
             roots.append(Root(path, (release,), is_aside, project=self._project_of(folder)))
         return roots
 

@@ -19,6 +19,7 @@ from attrs import evolve
 
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
 from wavetank.manifests.repository.contents import VALUES_FIX
 from wavetank.manifests.repository.plain_files import parse_text
 from wavetank.manifests.repository.renderer import NotRendered
@@ -34,8 +35,6 @@ _STUB_KIND = "MissingDependency"
 _REMOTE_REFERENCE = re.compile(
     rb'"\$(\w*[rR]ef|schema)"\s*:\s*"(?!#|https?://json-schema\.org/)|\\u00[2-7]\w*"\s*:'
 )
-_API_TEST = re.compile(rb'APIVersions\.Has\s+"([\w.-]+/v\d+/[A-Z]\w+)"')
-_BUILT_IN_API = re.compile(r"(apps|batch|policy|autoscaling|(networking|discovery)\.k8s\.io)/")
 _PARTIAL_IMAGE = re.compile(r'"image": "([:/][^"\\]*|[^"\\]*[:/])"')
 _KEY = re.compile(r"""([ -]*)["']?([\w./-]+)["']?:(?!\S)""")
 
@@ -178,14 +177,15 @@ def render_chart(
     """
     space, renderer = draft.space, draft.space.renderer
     stubs: list[str] = []
-    files = {f"chart/{n}": content for n, content in chart_files(draft, folder, stubs).items()}
+    files = {
+        f"chart/{n}": without_removed_apis(n, content)
+        for n, content in chart_files(draft, folder, stubs).items()
+    }
     files |= {"chart/values.yaml": defaults} if defaults else {}
     draft.require_included(folder)
     command = ["helm", "template", "--include-crds", f"--kube-version={KUBE_VERSION}"]
     command.append(f"--namespace={draft.namespace or current_namespace()}")
-    # Without a cluster, Helm knows the built-in API versions but not their kinds.
-    tested = {api.decode() for content in files.values() for api in _API_TEST.findall(content)}
-    command += [f"--api-versions={api}" for api in sorted(tested) if _BUILT_IN_API.match(api)]
+    command.append(f"--api-versions={SERVED_KINDS}")
     if not renderer.options.download and any(has_remote_schema(*each) for each in files.items()):
         command.append("--skip-schema-validation")
     for number, content in enumerate(values):
@@ -202,7 +202,7 @@ def render_chart(
     for error in parsed.unread:
         draft.skip(NotRendered(f"an object does not parse once rendered: {error.reason}"))
     found = []
-    for each in parsed.documents:
+    for each in _without_repeated_hooks(parsed.documents):
         if each.kind == _STUB_KIND:
             draft.skip(renderer.remote(f"its dependency {each.name}"))
             draft.may_lack_values = True
@@ -214,6 +214,23 @@ def render_chart(
             if all(message != known.message for known in draft.warnings):
                 draft.warnings.append(evolve(warning, place=found[-1].place, message=message))
     return found
+
+
+def _without_repeated_hooks(documents: Sequence[Document]) -> Iterator[Document]:
+    """Keep the version of an object that is installed first. A hook replaces its namesake."""
+
+    def hook(document: Document) -> str:
+        return str(document.get("metadata.annotations", {}).get("helm.sh/hook", ""))
+
+    def order(document: Document) -> tuple[bool, ...]:
+        events = hook(document)
+        return "pre-install" not in events, bool(events), "install" not in events
+
+    first = {each.key: each for each in sorted(documents, key=order, reverse=True)}
+    for each in documents:
+        kept = first[each.key]
+        if each is kept or not (each.get("metadata.name") and (hook(each) or hook(kept))):
+            yield each
 
 
 def with_whole_images(draft: Draft, document: Document) -> Document:

@@ -20,7 +20,7 @@ from attrs import evolve
 from wavetank.manifests.documents import Document, split_documents
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.helm import as_file, chart_files, has_remote_schema
-from wavetank.manifests.repository.plain_files import parse_text, read_file, split_text
+from wavetank.manifests.repository.plain_files import find_locked, parse_text, read_file, split_text
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.substitution import substitute_known
 from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
@@ -153,6 +153,8 @@ class Build:
                 self._copy(real, {}, is_plugin)
                 return "./" + os.path.relpath(real, folder)
             self._file(folder, entry)
+            if self._is_locked(path):
+                return ""
             text = self.files[path].decode(errors="replace") if is_plugin else ""
         for plugin in split_documents(entry, text):
             self._copy_files(folder, plugin.item.plain())
@@ -169,6 +171,14 @@ class Build:
                 if os.path.basename(path) not in FILE_NAMES:
                     self.files[path] = self.space.tree.read(path)
         return entry
+
+    def _is_locked(self, path: str) -> bool:
+        """Leave out a file that is encrypted, so that the rest can still be built."""
+        name = self.space.shown(path)
+        if locked := find_locked(name, self.files[path]):
+            obstacle = Obstacle.EXCLUDED if self.space.excludes(path) else locked.obstacle
+            self.left_out.append(NotRendered(f"{name}: {locked.reason}", locked.fix, obstacle))
+        return bool(locked)
 
     def _has_secret_files(self, folder: str, generator: Any) -> bool:
         """The files of a generated Secret are often not committed. The rest can still be built."""

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from attrs import evolve
 
 from wavetank.manifests.documents import Document, split_documents
+from wavetank.manifests.kind_lookup import is_misspelt_kind
 from wavetank.manifests.located_yaml import Defect, Excerpt, LocatedError, ReaderWarning
 from wavetank.manifests.repository.contents import RENDER_FIX, Release
 from wavetank.manifests.repository.substitution import substitute_known
@@ -24,7 +25,23 @@ _TYPE_FIELD = re.compile(
 _TOP_TYPE_FIELD = re.compile(
     r"""^\ufeff?(kind|apiVersion)\s*:|\A\s*\{\s*"(kind|apiVersion)\b""", re.MULTILINE
 )
+_API_VERSION = re.compile(r"""apiVersion["':= \t]+([\w.-]+/)?v\d""")
 _TEMPLATE = re.compile(r"\{\{|\{%|<%|%\{|^\s*\$\{", re.MULTILINE)
+_SUBSTITUTED = re.compile(
+    r"[:-] +(@+[\w.-]+@|%[\w(%])|\[\[ ?\.|\$\[\[|^[ -]*(\$\w+|__\w+__|<[^<>]+>|[@%]+\w+[@%]+) *$"
+    r"|^ +(\.\.\.|\[\.\.\.])"
+)
+"""Matches a line that is no YAML until a script has filled it in, or that abridges an example."""
+_GIT_FILTERS = {
+    b"\0GITCRYPT": "git-crypt",
+    b"U2FsdGVkX1": "transcrypt",
+    b"# STRONGBOX ENCRYPTED": "strongbox",
+    b"age-encryption.org/": "age",
+    b"-----BEGIN AGE ENCRYPTED": "age",
+    b"-----BEGIN PGP MESSAGE": "PGP",
+}
+"""How a file starts that one of these tools has encrypted as a whole."""
+_LFS_POINTER = b"version https://git-lfs."
 _YTT = re.compile(r"#@ ?(load\(|data\.values|overlay/)")
 _TOOL_API = re.compile(
     r"builtin$|(skaffold|kpt\.dev|kind\.(x-|sigs\.)k8s\.io|kubeadm\.k8s\.io|audit\.k8s\.io|k3d\.io"
@@ -66,15 +83,34 @@ def parse_text(name: str, text: str) -> Release:
 
 def read_file(space: Workspace, name: str) -> Release:
     """Return the manifests in a file that was found in a directory, which may be none."""
+    content = b""
     try:
+        content = space.tree.read(name)
+        if locked := find_locked(name, content):
+            return Release(name, unread=(locked,))
         text = substitute_known(space.text(name), space.renderer.options.variables)
     except BadInput as error:
+        if content and b"kind" not in content.replace(b"\0", b""):
+            return unrendered(name, "it is not text", content)
         return Release(name, unread=(Unread.of_error(name, error),))
     found = space.renderer.once(("file", name, text), lambda: _read_manifests(name, text))
     is_own = name.endswith(".wavetank.yaml")
     if not (found.documents or found.unread or is_own) and any(split_text(text)):
         space.passed_over.append(f"{name}: not a manifest")
     return found
+
+
+def find_locked(name: str, content: bytes) -> Unread | None:
+    """Return the record of a file whose content is encrypted, or is kept in Git LFS."""
+    kinds: tuple[str, ...] = ()
+    if tool := next((v for start, v in _GIT_FILTERS.items() if content.startswith(start)), ""):
+        reason, fix, kinds = f"it is encrypted with {tool}", "decrypt it", ("Secret", "ConfigMap")
+    elif content.startswith(_LFS_POINTER):
+        reason, fix = "its content is in Git LFS", "run `git lfs pull`"
+    else:
+        return None
+    found = unrendered(name, reason, content).unread[0]
+    return evolve(found, fix=f"{fix}, or --exclude it", kinds=kinds)
 
 
 def unrendered(name: str, reason: str, content: object) -> Release:
@@ -89,19 +125,37 @@ def _read_manifests(name: str, text: str) -> Release:
     found = parse_text(name, text)
     documents = tuple(each for each in found.documents if not _configures_tool(each))
     is_damaged = any(
-        _TOP_TYPE_FIELD.search(text) or (each.defect is Defect.SYNTAX and "apiVersion" in text)
+        _TOP_TYPE_FIELD.search(text) or (each.defect is Defect.SYNTAX and _API_VERSION.search(text))
         for each in found.unread
     )
     if not (is_damaged or any(map(_is_object, documents))):
         return Release(name)
-    if (found.unread and _TEMPLATE.search(text)) or _YTT.search(text):
+    if (found.unread and _is_template(text, found.unread[0].place.line)) or _YTT.search(text):
         return unrendered(name, "an unrendered template, not a manifest", text)
+    if not documents and not _starts_as_manifest(text):
+        fix = "correct it, or --exclude it if it is for another tool"
+        unread = (evolve(each, obstacle=Obstacle.FAILED, fix=fix) for each in found.unread)
+        return Release(name, unread=tuple(unread))
     return evolve(found, documents=documents)
+
+
+def _is_template(text: str, line: int) -> bool:
+    """Return whether a template's syntax explains an error at this line."""
+    near = text.split("\n")[max(line - 3, 0) : line + 1]
+    return bool(_TEMPLATE.search(text)) or any(map(_SUBSTITUTED.search, near))
+
+
+def _starts_as_manifest(text: str) -> bool:
+    """Return whether a text that does not parse is a manifest, and does not just embed one."""
+    first = re.search(r"(?m)^[^\w#\n]*(\w+)", text)
+    is_field = first and first[1] in ("apiVersion", "kind", "metadata", "spec", "items")
+    return bool((is_field or _TOP_TYPE_FIELD.search(text)) and _API_VERSION.search(text))
 
 
 def _is_object(document: Document) -> bool:
     fields = document.item.value.keys()
-    if {"apiversion", "kind", "metadata"} <= {str(each).lower() for each in fields}:
+    texts = {str(k).lower() for k, v in document.item.value.items() if isinstance(v.value, str)}
+    if {"apiversion", "kind"} <= texts and "metadata" in map(str.lower, map(str, fields)):
         return True
     is_typed = document.get("kind")[:1].isupper() or document.get("apiVersion")
     return bool(is_typed) and len(fields & {"apiVersion", "kind", "metadata", "spec"}) > 1
@@ -111,4 +165,6 @@ def _configures_tool(document: Document) -> bool:
     if document.get("metadata.annotations", {}).get("config.kubernetes.io/local-config") == "true":
         return True
     is_tool = document.kind == "Config" or _TOOL_API.match(document.get("apiVersion"))
+    if "metadata" not in document.item.value and document.kind.isalpha():  # it has no API group
+        is_tool = is_tool or not is_misspelt_kind(document.kind)
     return bool(is_tool) and not document.is_built_in

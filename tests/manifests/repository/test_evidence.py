@@ -1,0 +1,145 @@
+"""Pairs of repositories that differ in one piece of evidence for or against a finding."""
+
+import pytest
+
+from tests.checks.small_inputs import claim, container, job, mounting, obj, service, workload
+from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading, with_metadata
+from tests.manifests.repository.layouts import OWN_SOURCE, URL, custom, read
+from tests.manifests.repository.test_surroundings import ON_NAS, as_files, verdicts
+
+ROLE, BINDING = MAY_CREATE
+SERVER = workload(container(ports=[{"containerPort": 80}]))
+CONFIGURED = workload(container(envFrom=[{"configMapRef": {"name": "settings"}}]))
+SETTINGS = obj("ConfigMap", "settings")
+NETWORKING = {"apiVersion": "networking.k8s.io/v1"}
+SOURCE = f"source: {{repoURL: '{URL}', path: web}}"
+DEPLOYED = {"app.yaml": custom("Application", SOURCE)}
+
+
+def reported(objects, files=None):
+    found = verdicts({"web/a.yaml": objects, **(files or {})})
+    return [each.split()[1] for each in found if not each.startswith("note")]
+
+
+def suspended(value):
+    return [SERVER, service(), job(app="web", cron={"suspend": value})]
+
+
+def relabelled(verb):
+    member = workload()
+    member["spec"]["template"]["metadata"]["labels"]["role"] = "candidate"
+    rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": [verb]}]
+    return [member, service(selector={"app": "web", "role": "leader"}), ROLE | {"rules": rules}]
+
+
+def sharing_heap(name):
+    def limited(own, memory, variable):
+        env = [{"name": variable, "value": "-Xmx1g"}]
+        return container(own, env=env, resources={"limits": {"memory": memory}})
+
+    return [workload(limited("app", "2Gi", "JAVA_OPTS"), limited("proxy", "64Mi", name))]
+
+
+def on_nodes(label):
+    pod = mounting() | {"nodeSelector": {label: "true"}}
+    return [workload(pod=pod), claim(storageClassName="ceph-block")]
+
+
+def with_volume(**spec):
+    spec |= {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"]}
+    spec["csi"] = {"driver": "disk.example.com", "volumeHandle": "a"}
+    return [
+        workload(pod=mounting()),
+        claim(volumeName="a"),
+        obj("PersistentVolume", "a", spec=spec),
+    ]
+
+
+def routed_by(name):
+    backend = {"service": {"name": "web", "port": {"number": 80}}}
+    ingress = obj("Ingress", "web", spec={"ingressClassName": name, "defaultBackend": backend})
+    return [SERVER, service(ports=[{"port": 90, "targetPort": 80}]), ingress | NETWORKING]
+
+
+def isolated(image):
+    policy = obj("NetworkPolicy", "deny", spec={"podSelector": {}}) | NETWORKING
+    return [workload(container(image)), service(), policy]
+
+
+def targeting(name):
+    return [SERVER, service(ports=[{"port": 80, "targetPort": name}])]
+
+
+def beside(name):
+    other = workload(reading("loader"), name=name)
+    return [workload(reading("leader"), name="leader"), other, with_metadata(SECRET, name="loader")]
+
+
+@pytest.mark.parametrize(
+    ("finding", "build", "faulty", "legitimate"),
+    [
+        ("service-selects-wrong-pods", suspended, False, True),
+        ("service-selects-no-pods", relabelled, "get", "patch"),
+        ("heap-exceeds-memory-limit", sharing_heap, "JVM_OPTS", "JAVA_OPTS"),
+        ("rollout-blocked-by-volume", on_nodes, "worker", "zigbee"),
+        ("ingress-backend-missing", routed_by, "traefik", "nginx"),
+        ("service-unreachable", isolated, "postgres", "dashboard"),
+        ("service-target-port-missing", targeting, "admin", "linkerd-admin"),
+        ("missing-dependency", beside, "web", "loader"),
+    ],
+)
+def test_one_detail_decides(finding, build, faulty, legitimate):
+    assert reported(build(faulty)) == [finding]
+    assert not reported(build(legitimate))
+
+
+def test_a_volume_of_one_node_keeps_its_pods_together():
+    assert reported(with_volume()) == ["rollout-blocked-by-volume"]
+    assert not reported(with_volume(nodeAffinity={"required": ON_NAS}))
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("a.tf", 'resource "kubernetes_config_map" "a" {\n metadata {\n name = "settings"'),
+        (".github/workflows/a.yml", "run: kubectl create configmap settings"),
+        ("Makefile", "$(KUBECTL) create cm settings"),
+        ("a.sh", "kubectl apply -f - <<END\nkind: ConfigMap\nmetadata:\n  name: settings\nEND"),
+    ],
+)
+def test_a_script_may_create_what_another_namespace_declares(name, text):
+    objects = [CONFIGURED, with_metadata(SETTINGS, namespace="local")]
+    assert reported(objects, DEPLOYED) == ["missing-dependency"]
+    assert not reported(objects, {name: text})
+
+
+def test_a_secret_that_is_deployed_to_another_namespace_belongs_in_git():
+    assert not reported([workload(reading())], DEPLOYED)
+    objects = [workload(reading()), with_metadata(SECRET, namespace="other")]
+    assert reported(objects) == ["missing-dependency"]
+
+
+@pytest.mark.parametrize("is_respected", ["true", "false"])
+def test_argo_cd_may_leave_replicas_to_an_autoscaler(is_respected):
+    spec = (
+        f"{SOURCE}, syncPolicy: {{syncOptions: [RespectIgnoreDifferences={is_respected}]}}, "
+        "ignoreDifferences: [{kind: Deployment, jsonPointers: [/spec/replicas]}]"
+    )
+    files = {"app.yaml": custom("Application", spec), "web/a.yaml": [workload(replicas=2)]}
+    sized = read(as_files(files)).environments[0].manifests().sized
+    assert bool(sized) == (is_respected == "false")
+
+
+@pytest.mark.slow
+def test_an_unlisted_file_shows_that_its_object_was_forgotten(kustomize):
+    files = {"web/kustomization.yaml": "resources: [a.yaml]", "b/a.yaml": [workload(name="b")]}
+    assert not reported([CONFIGURED], files)
+    assert reported([CONFIGURED], {"web/b.yaml": [SETTINGS]}) == ["missing-dependency"]
+
+
+@pytest.mark.slow
+def test_flux_ignores_sync_waves(kustomize):
+    late = with_metadata(SETTINGS, annotations={"argocd.argoproj.io/sync-wave": "1"})
+    assert reported([CONFIGURED, late], DEPLOYED) == ["install-waits-for-hook"]
+    flux = {"app.yaml": custom("Kustomization", f"path: web, {OWN_SOURCE}")}
+    assert not reported([CONFIGURED, late], flux)

@@ -1,0 +1,32 @@
+"""Makes ``.Capabilities.APIVersions`` in ``helm template`` answer as a cluster would.
+
+Without a cluster, Helm lists no kinds, and it lists API versions that were removed long ago.
+"""
+
+from __future__ import annotations
+
+import gzip
+import io
+import re
+import zlib
+from contextlib import suppress
+
+from wavetank.model.api.rows import KINDS
+from wavetank.support.input_files import MAX_FILE_BYTES
+
+SERVED_KINDS = ",".join(sorted(f"{row.api_version}/{row.kind}" for row in KINDS.values()))
+"""The value for ``--api-versions``."""
+
+_REMOVED = {version.encode() for row in KINDS.values() for version in row.gone}
+_API_TEST = re.compile(rb"""(APIVersions\.Has\s+["`])([\w./]+)(?=["`])""")
+
+
+def without_removed_apis(name: str, content: bytes) -> bytes:
+    """Return a chart's file, or a packaged chart, in which each test for a removed API fails."""
+    if not name.endswith(".tgz"):  # no length changes, so a tar archive stays valid
+        return _API_TEST.sub(lambda m: m[1] + m[2].upper() if m[2] in _REMOVED else m[0], content)
+    with suppress(OSError, EOFError, zlib.error), gzip.open(io.BytesIO(content)) as packed:
+        archive = packed.read(MAX_FILE_BYTES)
+        if (edited := without_removed_apis("", archive)) != archive:
+            return gzip.compress(edited, 1, mtime=0)
+    return content
