@@ -501,3 +501,13 @@ def test_a_generator_that_needs_the_network_is_remote(judge, generator, code):
     previews = obj("ApplicationSet", "previews", "argoproj.io/v1alpha1", spec=spec)
     result, _, change = judge([settings()], [settings(), previews], "--skip-remote")
     assert result == code and change["unread" if code else "excluded"]
+
+
+@pytest.mark.slow
+@needs_helm
+@pytest.mark.parametrize(("edit", "found"), [({}, {}), (READS, {"missing-dependency": "error"})])
+def test_a_repair_is_compared_with_the_last_version_that_rendered(judge, edit, found):
+    file, chart = "k8s/templates/all.yaml", "{apiVersion: v2, name: web, version: 1.0.0}"
+    commit({"k8s/Chart.yaml": chart, file: [LEFTOVER, idle()]})
+    code, new, change = judge({file: "{{ broken"}, {file: [LEFTOVER, idle(image="b:2", **edit)]})
+    assert (code, new, len(change["earlier"])) == (len(found), found, 1)

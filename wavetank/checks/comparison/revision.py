@@ -7,7 +7,7 @@ import os
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -43,6 +43,13 @@ class Revision:
         if not self.is_tip:
             return f"{short} (the merge base with {self.ref})"
         return short if self.commit.startswith(self.ref) else f"{self.ref} ({short})"
+
+    def ancestors(self, most: int) -> Iterator[tuple[str, dict[str, bytes | str | None]]]:
+        """Yield the earlier first-parent commits that this clone has, each with its ``files``."""
+        flags = ("--first-parent", "--skip=1", f"--max-count={most}")
+        with suppress(BadInput):
+            for commit in _git(self.root, "rev-list", *flags, self.commit).decode().split():
+                yield commit[:8], _old_files(self.root, commit, [])
 
     def ignored(self, paths: Iterable[str]) -> list[str]:
         """Return the paths that Git ignores, and of which it therefore has no old version."""

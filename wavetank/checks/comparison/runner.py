@@ -10,6 +10,7 @@ from attrs import evolve, fields, frozen
 
 from wavetank.checks.comparison.dropped_fields import without_dropped_fields
 from wavetank.checks.comparison.judgement import judge_environment
+from wavetank.checks.comparison.last_rendered import is_broken
 from wavetank.checks.comparison.pairing import Pair
 from wavetank.checks.comparison.retired import is_leftover
 from wavetank.checks.comparison.revision import Revision, read_revision
@@ -64,7 +65,11 @@ class _Comparison:
         """Judge all environments. An interrupt keeps the results so far."""
         options, results, is_interrupted = self.options, list[tuple[str, CheckResult]](), False
         unknown = tuple(without_history(options.paths, self.versions.new, self.revision))
-        scopes = [ChangeScope("", unread=unknown), *map(_objects_of, self.versions.pairs)]
+        earlier = tuple(f"{name} at {commit}" for name, commit in self.versions.earlier.items())
+        scopes = [
+            ChangeScope("", unread=unknown, earlier=earlier),
+            *map(_objects_of, self.versions.pairs),
+        ]
         try:
             for pair in self.versions.pairs:
                 scopes += self._judge(pair, results)
@@ -145,8 +150,7 @@ def _objects_of(pair: Pair) -> ChangeScope:
         return {r.name for r in environment.releases if any(d.title in names for d in r.documents)}
 
     changed = releases(pair.new, pair.changed) | releases(pair.old, pair.removed)
-    empty = (each for each in pair.old.releases if not each.documents and pair.is_upgrade)
-    failed = {r.name for r in empty if any(e.obstacle is Obstacle.FAILED for e in r.unread)}
+    failed = {each.name for each in pair.old.releases if pair.is_upgrade and is_broken(each)}
     return ChangeScope(
         "",
         added=tuple(sorted(pair.added)),

@@ -23,6 +23,7 @@ class ChangeScope:
     - ``simulated``: the workloads that were simulated, because they change or depend on a change.
     - ``unmodelled``: its objects whose effects wavetank cannot simulate.
     - ``repaired``: its releases that fail to render in the base, so that no upgrade is simulated.
+    - ``earlier``: such releases that are compared with the last commit at which they rendered.
     - ``without_effect``: its manifests and templates that yield the same objects as before, if any.
     - ``unread``: what it touches that could not be read. ``excluded``: the same, by choice.
     - ``untouched``: what could not be read either, but is the same in the base.
@@ -44,6 +45,7 @@ class ChangeScope:
     existing: tuple[ManifestFinding, ...] = ()
     resolved: tuple[ManifestFinding, ...] = ()
     repaired: tuple[str, ...] = ()
+    earlier: tuple[str, ...] = ()
 
     @property
     def why_empty(self) -> str:
@@ -52,7 +54,7 @@ class ChangeScope:
             return ""
         if self.excluded:
             return "not checked, the change touches only input that is left out"
-        if self.without_effect:
+        if self.without_effect or self.earlier:
             return "the change alters no rendered object"
         return "the change touches no manifest"
 
@@ -86,6 +88,7 @@ class ChangeScope:
         invalid = [each for each in self.untouched if each.obstacle is Obstacle.INVALID]
         unread = sorted(self.untouched, key=lambda each: each.obstacle is Obstacle.EXCLUDED)
         for label, names in (
+            ("does not render in the base, so compared with", self.earlier),
             ("checked as a first install, since the base does not render", self.repaired),
             ("changed, but its kind is not simulated", self.unmodelled),
             ("changed, but renders as before (with these values)", self.without_effect),

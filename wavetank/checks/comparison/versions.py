@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.comparison.last_rendered import MAX_ANCESTORS, with_last_rendered
 from wavetank.checks.comparison.pairing import Pair, pair_environments
 from wavetank.checks.comparison.retired import without_retired
 from wavetank.checks.comparison.revision import Revision
@@ -70,7 +71,10 @@ class _LazyRenderer(Renderer):
 
 
 class Versions:
-    """The ``old`` and the ``new`` repository, and their environments in ``pairs``."""
+    """The ``old`` and the ``new`` repository, and their environments in ``pairs``.
+
+    ``earlier``: for each release that does not render in the base, the commit that ``old`` has.
+    """
 
     def __init__(
         self,
@@ -84,7 +88,7 @@ class Versions:
         self.old, before = self._read(self._tree), renderer.seen
         renderer.is_wanted = lambda key: key not in before
         self.new, after = self._read(None), renderer.seen
-        self._deferred, self._replaced = before & after, before - after
+        self._deferred, self._replaced, self._current = before & after, before - after, after
         renderer.is_wanted = lambda key: key not in self._deferred
         self._pair(self._read(self._tree) if self._replaced else self.old)
         is_deleting = any(each.removed for each in self.pairs)
@@ -117,14 +121,25 @@ class Versions:
         self._renderer.seen = set()
         return read_repository(self._paths, self._renderer, tree)
 
+    def _with_last_rendered(self, old: Repository) -> Repository:
+        def read_ancestors() -> Iterator[tuple[str, Repository]]:
+            for commit, files in self._revision.ancestors(MAX_ANCESTORS):
+                repository = self._read(FileTree(files))
+                self._replaced |= self._renderer.seen - self._current
+                yield commit, repository
+
+        old, self.earlier = with_last_rendered(old, self.new, read_ancestors())
+        return old
+
     def _pair(self, old: Repository) -> None:
         """A value that differs between two renderings of the old version is no change."""
+        old = self._with_last_rendered(old)
         self.old, renderer = old, self._renderer
         new = without_retired(old, self.new, self._revision)
         self.pairs = list(pair_environments(old, new))
         if any(each.changed for each in self.pairs) and renderer.random & self._replaced:
             renderer.again = renderer.random & self._replaced
-            twins = pair_environments(self._read(self._tree), new)
+            twins = pair_environments(self._with_last_rendered(self._read(self._tree)), new)
             renderer.again = set()
             by_name = {each.new.name: each for each in twins}
             self.pairs = [_without_chance(e, by_name.get(e.new.name, e)) for e in self.pairs]
