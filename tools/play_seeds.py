@@ -19,7 +19,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.worlds.kube import KUBE
 from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.scenarios.seed_corpus import Scenario, seed_tiers
 
 
 def checked_search() -> ScenarioSearch:
@@ -67,7 +67,7 @@ def main() -> int:
     parser.add_argument("--writes", action="store_true", help="print what each script causes")
     parser.add_argument("--defect", help="the id of a catalogued bug to inject")
     options = parser.parse_args()
-    seeds = [each for each in shipped_seeds() if any(map(each.matches, options.patterns))]
+    seeds = [e for tier in seed_tiers() for e in tier if any(map(e.matches, options.patterns))]
     defects = (
         [each for each in all_defects() if each.id == options.defect] if options.defect else []
     )

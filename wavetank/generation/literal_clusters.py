@@ -11,6 +11,8 @@ The recipe's ``manifests`` is a JSON object with these keys, all optional:
 - ``edits``: further edits, each one operation or a list of them. An operation is a manifest to
   apply, ``{patch: KIND PATTERN, body: ...}`` or ``{delete: KIND PATTERN}``. Those two take the
   other fields of their classes, and ``only: first`` or ``only: last`` of the matching objects.
+- ``snapshot``: in place of nodes and objects, the lines of a snapshot (``snapshots.py``). Its words
+  may also stand for an operation's manifest or, as ``to``, for the body of a patch.
 """
 
 from __future__ import annotations
@@ -18,8 +20,17 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from wavetank.generation.draft import MAX_USER_OPERATIONS, Draft, Manifest, identity, manifest
+from wavetank.generation.draft import (
+    MAX_USER_OPERATIONS,
+    Draft,
+    Manifest,
+    identity,
+    manifest,
+    to_object,
+)
 from wavetank.generation.edits import Edit, object_name
+from wavetank.generation.snapshots import BEGINS, snapshot_manifests, snapshot_patch
+from wavetank.model.api.objects import as_stored
 from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
@@ -29,6 +40,7 @@ from wavetank.model.world import Action
 from wavetank.traces.codec import from_json_data
 
 _MANIFEST_LISTS = ("nodes", "spare_nodes", "objects", "static_pods")
+_SNAPSHOT_FAILURES = 100
 
 
 def literal_draft(text: str) -> Draft:
@@ -47,6 +59,11 @@ def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
     edits = [_edit(draft, each) for each in (*data.pop("applies", ()), *data.pop("edits", ()))]
     operations = draft.later, draft.settings["patches"], draft.settings["deletions"]
     draft.settings["wishes"] = sum(map(len, operations)) + MAX_USER_OPERATIONS
+    if "snapshot" in data:
+        running = tuple(as_stored(to_object(e)) for e in snapshot_manifests(data.pop("snapshot")))
+        draft.settings |= {"running": running, "begins": BEGINS}
+        draft.settings["wishes"] += len(running)
+        draft.faults |= dict.fromkeys(("refuse write", "lose answer"), _SNAPSHOT_FAILURES)
     if settings := data.pop("settings", None):
         config = from_json_data(KubeConfig, settings, "manifests", "settings")
         draft.settings |= {name: getattr(config, name) for name in settings}
@@ -69,7 +86,8 @@ def _completed(data: Manifest | str) -> Manifest:
 def _edit(draft: Draft, operations: Any) -> Edit:
     make: list[Action] = []
     revert: list[Action] = []
-    for each in operations if isinstance(operations, list) else [operations]:
+    for given in operations if isinstance(operations, list) else [operations]:
+        each = snapshot_manifests([given])[0] if isinstance(given, str) else given
         if "kind" not in each:
             make.append(_patch_or_deletion(draft, each))
             continue
@@ -87,6 +105,8 @@ def _patch_or_deletion(draft: Draft, fields: dict[str, Any]) -> Action:
     kind, pattern = fields.pop("patch" if is_patch else "delete").split()
     if KINDS[kind].namespaced and "/" not in pattern:
         pattern = f"default/{pattern}"
+    if "to" in fields:
+        fields |= snapshot_patch(fields.pop("to"))
     setting = "patches" if is_patch else "deletions"
     edit = (ObjectPatch if is_patch else ObjectDeletion)(kind, pattern, **fields)
     draft.settings[setting] += (edit,)

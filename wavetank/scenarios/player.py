@@ -17,6 +17,8 @@ shell patterns.
   ``PROCESS:VERB:KIND``, as in ``job-controller:Create:Pod``. Any command may follow, or one for
   that request: ``send``, ``refuse_write``, ``lose_answer``, ``slow_answer``, ``suspend_handler``,
   ``delay``, ``crash``.
+- ``fail_once FAULT``: settle, while each distinct request meets ``refuse_write`` or ``lose_answer``
+  the first time that it is sent.
 - ``edit N``, ``revert N``: make or undo one of the cluster's edits.
 - ``requests``: send the configured HTTP requests in order, and settle after each write.
 - ``order N``: components take their turns in another order.
@@ -125,6 +127,7 @@ class Player:
         self._order = 0
         self._pending: tuple[Send, str] | None = None
         self._awaited: tuple[str, int] | None = None
+        self._failing: tuple[Row[ControlPlane], set[object]] | None = None
         self._steps_left = 0
 
     def fork(self) -> Player:
@@ -195,6 +198,11 @@ class Player:
             if self._pending is None:
                 self._wait()
         self._awaited = None
+
+    def _fail_once(self, fault: str) -> None:
+        self._failing = self._rows[fault], set()
+        self._settle()
+        self._failing = None
 
     def _edit(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
@@ -330,10 +338,22 @@ class Player:
             self._steps_left = 0
             return False
         self._steps_left -= 1
+        if self._failing and type(action) is Send and self._fails(action, *self._failing):
+            return False
         row = self.run.layer.rule_of(action)
         assert row is not None
         self.run.take(row, action)
         return True
+
+    def _fails(self, send: Send, fault: Any, failed: set[object]) -> bool:
+        """Inject the fault, unless the request has already failed. Return whether it happened."""
+        plane, (process, name) = self.run.world, self._program_of(send)
+        programs = plane.processes[send.process].running.values()
+        request = process, next(each.request for each in programs if each.name == name)
+        if request not in failed:
+            failed.add(request)
+            self._force(fault.action(send.process, send.key))
+        return self.run.world is not plane
 
     def _force(self, action: Action) -> None:
         run = self.run
@@ -389,6 +409,7 @@ _COMMANDS: dict[str, Callable[..., None]] = {
     "hold": Player._hold,
     "release": Player._release,
     "at": Player._at,
+    "fail_once": Player._fail_once,
     "edit": Player._edit,
     "revert": Player._revert,
     "requests": Player._send_requests,

@@ -170,7 +170,8 @@ class ScenarioSearch:
     def _start(self, cluster: Cluster) -> _Position | None:
         self._take_conditions()
         config = self._adapt(cluster.config)
-        if config is None or (cluster.config.requests and not self._suits_session(cluster, config)):
+        is_forged = cluster.config.requests or cluster.config.running
+        if config is None or (is_forged and not self._suits_session(cluster, config)):
             return None
         try:
             run = Run(self._checker.layer, config, self._checker)
@@ -181,7 +182,7 @@ class ScenarioSearch:
         return _Position(Player(run, evolve(cluster, config=run.config)), self._features())
 
     def _suits_session(self, cluster: Cluster, config: Any) -> bool:
-        """Return False under a user's settings or invariants: an API session forges statuses."""
+        """Return False under a user's settings or invariants, which forged statuses may break."""
         is_custom = any(map(is_user_declared, self._checker.invariants))
         return not is_custom and bool(config == cluster.config)
 

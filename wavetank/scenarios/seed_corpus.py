@@ -75,6 +75,11 @@ class Scenario:
         text = json.dumps([self.recipe, self.script], sort_keys=True)
         return f"s{blake2b(text.encode(), digest_size=5).hexdigest()}"
 
+    @property
+    def is_snapshot(self) -> bool:
+        """Whether its cluster has given statuses and no kubelets, and so suits only its script."""
+        return '"snapshot": [' in str(self.recipe.get("manifests"))
+
     def matches(self, pattern: str) -> bool:
         """Return whether a shell pattern matches the seed's name, id or subject."""
         names = self.name, self.id, str(self.recipe.get("subject", ""))
@@ -182,8 +187,8 @@ def seed_tiers() -> tuple[tuple[Scenario, ...], tuple[Scenario, ...]]:
 
 @cache
 def shipped_seeds() -> tuple[Scenario, ...]:
-    """Return the shipped seeds, the most valuable first."""
-    return tuple(seed for tier in seed_tiers() for seed in tier)
+    """Return the seeds that a search may change, the most valuable first."""
+    return tuple(seed for tier in seed_tiers() for seed in tier if not seed.is_snapshot)
 
 
 @cache

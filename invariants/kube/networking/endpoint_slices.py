@@ -179,7 +179,11 @@ def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
     of=(EndpointSlice.kind,),
     initially=lambda plane: [
         *_services_with_moving_endpoints(plane),
-        *(_service_key(each) for each in plane.config.objects if isinstance(each, EndpointSlice)),
+        *(
+            _service_key(each)
+            for each in plane.config.running or plane.config.objects
+            if isinstance(each, EndpointSlice)
+        ),
     ],
 )
 def endpoint_moved_or_write_was_untracked(
