@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Mapping
 from typing import Any
 
 from attrs import field
@@ -144,6 +144,26 @@ class MakesRoom(Observation):
     def sentence(self) -> str:
         victims = ", ".join(self.victims) or "no pods"
         return f"the scheduler nominates node {self.node} for pod {self.pod} and preempts {victims}"
+
+
+@frozen
+class NodesEvaluated(Observation):
+    """The results of a scheduler's filters and scores, as its verbose log lists them.
+
+    - ``pod``: the pod's key.
+    - ``rejections``: the ``Refusal`` of each rejected node.
+    - ``scores``: the total score of each feasible node; 0 if there is only one.
+    - ``view``, ``memory``: the scheduler's state when it decided.
+    """
+
+    pod: ObjectKey
+    rejections: Mapping[str, Any] = field(eq=False, repr=False)
+    scores: Mapping[str, int] = field(eq=False, repr=False)
+    view: View = field(eq=False, repr=False)
+    memory: Any = field(eq=False, repr=False)
+
+    def sentence(self) -> str:
+        return f"the scheduler evaluates the nodes for pod {self.pod}"
 
 
 @frozen

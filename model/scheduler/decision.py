@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from operator import add
 
 from wavetank.model.api.pod import Pod
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.preemption import Preemption
 from wavetank.model.scheduler.profile import CURRENT, Profile, first_refusal, prepared
 from wavetank.model.scheduler.refusal import Refusal
@@ -28,12 +29,14 @@ class Decision:
     - ``refusals``: the rejection of each infeasible node.
     - ``plugins``: the sorted names of the plugins that rejected a node.
     - ``looked_at``: the number of nodes evaluated.
+    - ``scores``: the total score of each feasible node; 0 if there is only one.
     """
 
     node: str
     refusals: Mapping[str, Refusal]
     plugins: tuple[str, ...]
     looked_at: int
+    scores: Mapping[str, int] = FrozenMap()
 
 
 def nodes_to_find(nodes: int, percentage: int) -> int:
@@ -77,10 +80,12 @@ def decide(
         feasible.append(info)
         if len(feasible) == enough:
             break
+    totals = [0]
     node = feasible[0].name if feasible else ""
     if len(feasible) > 1:
         totals = [0] * len(feasible)
         for _, points in profile.scores(pod, feasible, snapshot):
             totals = list(map(add, totals, points))
         node = feasible[totals.index(max(totals))].name
-    return Decision(node, refusals, tuple(sorted(plugins)), len(feasible) + len(refusals))
+    by_node = {each.name: total for each, total in zip(feasible, totals, strict=False)}
+    return Decision(node, refusals, tuple(sorted(plugins)), len(feasible) + len(refusals), by_node)

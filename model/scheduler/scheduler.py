@@ -10,9 +10,11 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.asks import Enqueue, Recall, Reconciled, Reconciling, Remember
+from wavetank.model.client.asks import Enqueue, Recall, Reconciled, Reconciling, Remember, Tell
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.observed import NodesEvaluated
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
@@ -70,6 +72,7 @@ def _cycle(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconcilin
     enough = enough if profile.at["score"] else 1
     among = nodes[first:] + nodes[:first]
     decision = decide(pod, snapshot, nominated, profile, among=among, enough=enough)
+    yield Tell(NodesEvaluated(key_of(pod), decision.refusals, decision.scores, view, memory))
     if nodes:
         memory = evolve(memory, next_node=(first + decision.looked_at) % len(nodes))
     if decision.node:

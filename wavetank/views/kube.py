@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.model.client.observed import NodesEvaluated
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.coordination import Lease
 from wavetank.model.apiserver.requests import describe
@@ -192,7 +193,7 @@ def describe_kube_observation(observation: Observation) -> str:
             return ""
         case ReconcileRan() if not observation.note:
             return ""
-        case Notified():
+        case Notified() | NodesEvaluated():
             return ""
     return observation.sentence()
 

@@ -16,6 +16,7 @@ from wavetank.model.apiserver.watch_cache import NO_OBJECTS, Change, kind_and_ke
 from wavetank.model.client.observed import (
     Answered,
     Asked,
+    NodesEvaluated,
     Notified,
     OfElection,
     ReconcileBegan,
@@ -219,7 +220,7 @@ class _SmallStep:
                             about=about,
                         )
                     )
-            case Bound():
+            case Bound() | NodesEvaluated():
                 pass  # the request's arrow names the node
             case _:
                 self.events.append(self._other(seen))

@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.kube.oracle.volumes import claim_keys
+from wavetank.invariants.kube.storage.attachments import attached_volumes
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of
@@ -36,14 +37,14 @@ def container_eventually_starts_if_dependencies_exist(plane: ControlPlane) -> It
     """A container stays waiting only if its pod lacks an image or a required ConfigMap, Secret or
     key.
 
-    Pods with claims are covered by ``volumes_eventually_bind_attach_and_reclaim``.
+    It also waits until its claims are bound, and their volumes are attached to the node.
     """
     for machine in plane.machines.values():
         for sandbox in machine.pods.values():
             held = [run for run in sandbox.containers if run.held_up_by]
             is_held = held and sandbox.state == "running"
             pod = plane.object(Pod.kind, sandbox.key) if is_held else None
-            if pod is None or pod.metadata.uid != sandbox.uid or claim_keys(pod):
+            if pod is None or pod.metadata.uid != sandbox.uid:
                 continue
             if has_dependencies(
                 plane, pod, sandbox, *pod.spec.init_containers, *pod.spec.containers
@@ -69,7 +70,20 @@ def has_dependencies(
         and all(_PLAIN_IMAGE.fullmatch(each.image) for each in containers)
         and not any(breaks_non_root_policy(pod, each) for each in containers)
         and (is_mounted or has_volume_sources(plane, namespace, pod.spec))
+        and (is_mounted or _has_attached_volumes(plane, pod))
         and has_env_sources(plane, namespace, *containers)
+    )
+
+
+def _has_attached_volumes(plane: ControlPlane, pod: Pod) -> bool:
+    node = plane.object("Node", pod.spec.node_name)
+    claims = (plane.object("PersistentVolumeClaim", key) for key in claim_keys(pod))
+    return all(
+        node
+        and claim
+        and claim.status.phase == "Bound"
+        and claim.spec.rest.get("volumeName") in attached_volumes(node)
+        for claim in claims
     )
 
 
@@ -105,25 +119,29 @@ def mounted_config_eventually_updates(plane: ControlPlane) -> Iterator[str]:
 
     That includes an optional one that is created later. ``subPath`` mounts are exempt.
     """
-    for node, machine in plane.machines.items():
+    for machine in plane.machines.values():
         for sandbox in machine.pods.values():
             pod = plane.object(Pod.kind, sandbox.key)
-            if pod is None or pod.metadata.uid != sandbox.uid or not volumes_of(pod.spec):
-                continue
-            if not is_running_normally(pod, sandbox):
-                continue
-            namespace = pod.metadata.namespace
-            if not has_volume_sources(plane, namespace, pod.spec):
-                continue  # a volume whose source is missing keeps its contents
-            for kind, source, _ in volume_references(pod.spec, refreshed=True):
-                name = f"{kind} {namespace}/{source}"
-                current = plane.store.get(store_key(kind, f"{namespace}/{source}"))
-                version = sandbox.mounted.get(name)
-                if current and current.mod_revision != version and name not in plane.config.granted:
-                    yield (
-                        f"pod {sandbox.key} on node {node} still mounts {name} at resourceVersion "
-                        f"{version}; the current resourceVersion is {current.mod_revision}"
-                    )
+            if pod is not None and pod.metadata.uid == sandbox.uid:
+                yield from find_stale_mounts(plane, pod, sandbox)
+
+
+def find_stale_mounts(plane: ControlPlane, pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+    """Yield each ConfigMap and Secret that a running pod mounts at an outdated version."""
+    namespace = pod.metadata.namespace
+    if not volumes_of(pod.spec) or not is_running_normally(pod, sandbox):
+        return
+    if not has_volume_sources(plane, namespace, pod.spec):
+        return  # a volume whose source is missing keeps its contents
+    for kind, source, _ in volume_references(pod.spec, refreshed=True):
+        name = f"{kind} {namespace}/{source}"
+        current = plane.store.get(store_key(kind, f"{namespace}/{source}"))
+        version = sandbox.mounted.get(name)
+        if current and current.mod_revision != version and name not in plane.config.granted:
+            yield (
+                f"pod {sandbox.key} on node {pod.spec.node_name} still mounts {name} at "
+                f"resourceVersion {version}; the current resourceVersion is {current.mod_revision}"
+            )
 
 
 def is_running_normally(pod: Pod, sandbox: Sandbox) -> bool:

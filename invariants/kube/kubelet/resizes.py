@@ -42,7 +42,7 @@ def pod_resize_completes_or_reports_pending(plane: ControlPlane) -> Iterator[str
         desired = requests_of(pod.spec)
         is_resized = any(desired.get(n, 0) != sandbox.requests.get(n, 0) for n in RESIZABLE)
         reason = pending_resize_reason(pod)
-        expected = _expected_reason(machine, pod) if is_resized or reason else ""
+        expected = expected_resize_reason(machine, pod) if is_resized or reason else ""
         if reason != expected:
             yield (
                 f"pod {key_of(pod)} has PodResizePending reason {reason or 'none'}; expected "
@@ -57,7 +57,8 @@ def pod_resize_completes_or_reports_pending(plane: ControlPlane) -> Iterator[str
                 yield f"pod {key_of(pod)} is not resized to its {name} request, although it fits"
 
 
-def _expected_reason(machine: Machine, pod: Pod) -> str:
+def expected_resize_reason(machine: Machine, pod: Pod) -> str:
+    """Return why the pod's desired size cannot be allocated, or ""."""
     desired, allocatable = requests_of(pod.spec), machine.node.status.allocatable
     others = [
         each.requests

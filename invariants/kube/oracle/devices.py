@@ -21,7 +21,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 
 CLAIM, CLASS, SLICE = "ResourceClaim", "DeviceClass", "ResourceSlice"
 
-_DRIVER_TEST = re.compile(r'device\.driver == "([^"]*)"')
+_DRIVER_TEST = re.compile(r"""\s*device\.driver\s*==\s*["']([^"']*)["']\s*""")
 _NUMBER_TEST = re.compile(r'device\.attributes\["([^"]*)"\]\.(\w+) (<|==|>) (\d+)')
 _PLAIN_REQUEST = frozenset({"deviceClassName", "selectors", "allocationMode", "count"})
 _PLAIN_DEVICE = frozenset({"name", "attributes", "capacity"})
@@ -142,7 +142,7 @@ def has_devices_for(plane: ControlPlane, pod: Pod, node: Node) -> bool:
         if any(None in each and False not in each for each in said.values()):
             return False
         options += [{name for name in said if False not in said[name]}] * count_of(request)
-    return _has_distinct_choices(options)
+    return has_distinct_choices(options)
 
 
 def count_of(request: Rest) -> int:
@@ -164,7 +164,7 @@ def _free_devices(plane: ControlPlane, node: Node) -> list[tuple[str, Rest, Rest
     return [each for each in devices if each[0] not in taken and _PLAIN_DEVICE.issuperset(each[2])]
 
 
-def _has_distinct_choices(options: Sequence[set[str]]) -> bool:
+def has_distinct_choices(options: Sequence[set[str]]) -> bool:
     """Return whether each set can be given an element of its own (bipartite matching)."""
     owners: dict[str, int] = {}
 

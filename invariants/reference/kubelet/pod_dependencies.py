@@ -12,6 +12,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.kubelet.pod_dependencies import (
     breaks_non_root_policy,
+    find_stale_mounts,
     has_dependencies,
     is_running_normally,
 )
@@ -47,6 +48,8 @@ from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, Reco
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
+
+_READ_KINDS = ("ConfigMap", "Secret", "PersistentVolumeClaim", "Node")
 
 
 @transition(
@@ -96,7 +99,7 @@ def container_starts_only_with_image_config_and_volumes(
     "kube",
     start=lambda plane: True,
     sees=(ReconcileBegan, Answered, ApiEvent),
-    of=("ConfigMap", "Secret"),
+    of=_READ_KINDS,
     only=Only(where=is_not_a_success),
 )
 def reads_may_be_outdated(
@@ -105,9 +108,9 @@ def reads_may_be_outdated(
     seen: ReconcileBegan | Answered | ApiEvent,
     after: ControlPlane,
 ) -> bool:
-    """Whether a request failed, or a ConfigMap or Secret changed, since a kubelet began a sync."""
+    """Whether a request failed, or what a pod depends on changed, since a kubelet began a sync."""
     if isinstance(seen, ApiEvent):
-        return outdated or seen.kind in ("ConfigMap", "Secret")
+        return outdated or seen.kind in _READ_KINDS
     if isinstance(seen, Answered):
         return outdated or not (seen.response.ok or seen.response.code == 404)
     return outdated and not seen.process.startswith(KUBELET_PREFIX)
@@ -136,7 +139,7 @@ def kubelet_sync_starts_container_with_dependencies(
             if not has_started(run) and (run.state != "ended" or should_start(sync.pod, run))
         )
         run = next(unfinished, None)
-        if run is None or not run.held_up_by or claim_keys(sync.pod):
+        if run is None or not run.held_up_by:
             continue
         container = container_of(sync.pod, run.name)
         if (
@@ -289,3 +292,24 @@ def mounted_config_resyncs_every_minute(
                 f"pod {sync.sandbox.key} mounts a ConfigMap or Secret, but the kubelet has not "
                 f"scheduled a sync within {SYNC_FREQUENCY} s"
             )
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: ConfigMaps, mounted ConfigMaps are updated automatically",
+    sees=(ReconcileRan,),
+    ghosts=(last_kubelet_sync, reads_may_be_outdated),
+    by=(KUBELET_PREFIX,),
+)
+def kubelet_sync_refreshes_mounted_config(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ReconcileRan, ...],
+    look: SyncStart,
+    outdated: bool,
+) -> Iterator[str]:
+    """Each sync of a running pod brings its ConfigMap and Secret volumes up to date."""
+    for sync in () if outdated else completed_syncs(after, observed, look):
+        if sync.sandbox is not None:
+            yield from find_stale_mounts(after, sync.pod, sync.sandbox)

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from wavetank.invariants.kube.oracle.containers import MIRROR_ANNOTATION
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pods import is_terminal
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.machines.machine import Sandbox
+from wavetank.model.evolve import evolve
+from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import NodeName, ProcessName
 
 
@@ -14,4 +18,25 @@ def cached_pod_of(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Pod 
     cached = plane.informers[f"Pod@{node}"][ProcessName(KUBELET_PREFIX + node)].objects.get(
         sandbox.key
     )
-    return None if cached is None or cached.obj.metadata.uid != sandbox.uid else cached.obj
+    pod = pod_to_run(plane.machines[node], sandbox.key, None if cached is None else cached.obj)
+    return pod if pod is not None and pod.metadata.uid == sandbox.uid else None
+
+
+def pod_to_run(machine: Machine, key: str, cached: Pod | None) -> Pod | None:
+    """Return the ``cached`` pod, or the static pod of that key with the status of its mirror pod.
+
+    Return None for a static pod whose mirror pod is terminal or has been edited.
+    """
+    for static in machine.static:
+        if key_of(static) == key:
+            uid = static.metadata.uid
+            if (
+                not cached
+                or is_deleting(cached)
+                or cached.metadata.annotations.get(MIRROR_ANNOTATION) != uid
+            ):
+                return static
+            if is_terminal(cached) or cached.metadata.generation > 1:
+                return None
+            return evolve(cached, metadata=evolve(cached.metadata, uid=uid))
+    return cached

@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.oracle.containers import is_static, must_stop
+from wavetank.invariants.kube.oracle.containers import must_stop
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.probes import ProbeTimeline, simulate_probes
+from wavetank.invariants.reference.oracle.containers import pod_to_run
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
@@ -73,7 +74,8 @@ def synced_view(before: ControlPlane, node: str, key: str) -> View:
 
 def synced_pod_of(before: ControlPlane, node: str, sandbox: Sandbox) -> Pod | None:
     """Return the sandbox's pod as its sync sees it, or None if that cache lacks its UID."""
-    pod = synced_view(before, node, sandbox.key).get(Pod, sandbox.key)
+    cached = synced_view(before, node, sandbox.key).get(Pod, sandbox.key)
+    pod = pod_to_run(before.machines[node], sandbox.key, cached)
     return pod if pod is not None and pod.metadata.uid == sandbox.uid else None
 
 
@@ -148,11 +150,11 @@ def _syncs_by_deletion(
         cached = plane.informers[f"Pod@{node}"][ProcessName(seen.process)].objects.get(
             str(seen.key)
         )
-        if cached is None or is_static(machine, str(seen.key)):
+        pod = pod_to_run(machine, str(seen.key), None if cached is None else cached.obj)
+        if pod is None:
             continue
         if seen.key in process.queue:  # the pod changed during the sync
             continue
-        pod = cached.obj
         if not is_terminal(pod):
             sandbox = machine.pods.get(pod.metadata.uid)
             sync = CompletedSync(plane.now(process), process, machine, pod, sandbox)

@@ -22,6 +22,8 @@ from wavetank.invariants.kube.oracle.scheduling import (
     placed_in_snapshot,
 )
 from wavetank.invariants.kube.oracle.volumes import find_volume_conflict, is_volume_fit_uncertain
+from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_limit
+from wavetank.invariants.reference.oracle.node_devices import find_device_conflict
 from wavetank.invariants.selection import matches_node_affinity
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
@@ -39,6 +41,7 @@ MAX_CHECKED_NODES = 16
 _SCHEDULER_KINDS = (
     *("Pod", "Node", "Namespace", "Service", "ReplicaSet", "StatefulSet", "PodDisruptionBudget"),
     *("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode"),
+    *("DeviceClass", "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice"),
 )
 
 
@@ -95,9 +98,14 @@ class Attempt:
 
     @cached_property
     def storage(self) -> StorageObjects | None:
-        """The cached storage objects, or None if they do not matter."""
+        """The cached claims, volumes and classes, or None if they do not matter."""
         matters = CLASS in self.view.kinds and self.pod.spec.rest.get("volumes")
-        return StorageObjects.of(self.view) if matters else None
+        return evolve(StorageObjects.of(self.view), csi_nodes={}) if matters else None
+
+    @cached_property
+    def csi_nodes(self) -> Mapping[str, Any]:
+        """The cached CSINode objects, by name."""
+        return {each.metadata.name: each for each in self._cached("CSINode")}
 
     @cached_property
     def placed(self) -> PlacedPods:
@@ -166,16 +174,32 @@ class Attempt:
             why = find_unfit_reason(
                 self.constrained, node, self.nodes, pods, self.namespaces, whole_domains=is_1_20
             ) or find_volume_conflict(self.storage, self.pod, node, pods)
+            if not why and self.storage and (csi_node := self.csi_nodes.get(name)):
+                neighbours = (each for each, on in pods if on == name)
+                why = find_exceeded_limit(self.storage, csi_node, self.pod, neighbours)
             if why is not None:
                 return f"{why}, counting the nominated pods" if has_nominees else why
         return None
+
+    def device_conflict(self, name: str, placed: PlacedPods | None = None) -> str | None:
+        """Return why the pod cannot get its devices there, "" if it can, or None if unknown."""
+        if not self.pod.spec.rest.get("resourceClaims"):
+            return ""
+        is_counted = "ResourceSlice" in self.view.kinds and self.setting("release") != "1.20"
+        if not is_counted or not self.has_default_filters:
+            return None
+        node, passes = self.nodes[name], self._passes(name, placed)
+        found = (find_device_conflict(self.view, self.pod, node, pods) for pods in passes)
+        return next((each for each in found if each != ""), "")
 
     def is_certain(self, name: str, placed: PlacedPods | None = None) -> bool:
         """Return whether ``find_conflict`` knows every reason to reject the node."""
         if self.memory.plugins or not self.has_default_filters:
             return False
-        if self.pod.spec.rest.get("resourceClaims"):
-            return False
+        if self.device_conflict(name) != "" or (
+            placed and self.device_conflict(name, placed) != ""
+        ):
+            return False  # preemption frees no devices
         node, (*_, pods) = self.nodes[name], self._passes(name, placed)
         if self.setting("release") == "1.20":  # it also rejects an overcommitted node
             requested = total_requests(each for each, on in pods if on == name)

@@ -16,7 +16,7 @@ from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import MAX_CHECKED_NODES, shared_attempt
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.observed import Asked, Reserves
+from wavetank.model.client.observed import Asked, NodesEvaluated, Reserves
 
 ROUNDING_TOLERANCE = 3
 """Points by which two total scores can differ through floating-point rounding alone."""
@@ -79,3 +79,38 @@ def scheduler_picks_nominated_or_top_scoring_node(
             if points != scores[chosen][plugin]
         )
         yield f"{seen.sentence()}, although node {best} has a higher score: {differences}"
+
+
+@history(
+    "kube",
+    source="schedule_one.go: findNodesThatFitPod, prioritizeNodes",
+    sees=(NodesEvaluated,),
+)
+def scheduler_filters_and_scores_every_node(
+    nothing: None, seen: NodesEvaluated
+) -> Generator[str, None, None]:
+    """Every node gets the right filter verdict and score, whether or not it is chosen.
+
+    This is checked in small clusters. Scores are compared for the default plugins of the current
+    release, relative to each other.
+    """
+    pod = seen.view.get(Pod, seen.pod)
+    if pod is None or not 1 < len(seen.view.cache(Node)) <= MAX_CHECKED_NODES:
+        return
+    attempt = shared_attempt(seen.view, seen.memory, pod)
+    if unknown := {*seen.scores, *seen.rejections} - attempt.nodes.keys():
+        yield f"{seen.sentence()}, including node {min(unknown)}, which is not in its cache"
+        return
+    for name in filter(attempt.surely_fits, seen.rejections):
+        reasons = ", ".join(seen.rejections[name].reasons)
+        yield f"{seen.sentence()}, and rejects node {name} ({reasons}), although the pod fits there"
+    for name in seen.scores:
+        if why := attempt.find_conflict(name) or attempt.device_conflict(name):
+            yield f"{seen.sentence()}, and accepts node {name}, which fails a filter: {why}"
+    if len(seen.scores) < 2 or seen.memory.plugins or attempt.setting("release") == "1.20":
+        return
+    expected = weighted_scores(attempt, list(seen.scores))
+    totals = {name: sum(points.values()) for name, points in expected.items()}
+    errors = [score - totals[name] for name, score in seen.scores.items()]
+    if max(errors) - min(errors) > ROUNDING_TOLERANCE + 1:
+        yield f"{seen.sentence()}, and scores them {dict(seen.scores)}; expected {totals}"

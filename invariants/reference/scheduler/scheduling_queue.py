@@ -19,18 +19,32 @@ from wavetank.invariants.kube.oracle.scheduling import (
     needs_scheduling,
     scheduler_names,
 )
+from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.kube.scheduler.placement import pods_unlabelled_before_binding_seen
 from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
-from wavetank.invariants.reference.scheduler.requeueing import waiting_for_the_flush
+from wavetank.invariants.reference.scheduler.requeueing import (
+    pending_last_victim,
+    waiting_for_the_flush,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Get
-from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
+from wavetank.model.client.observed import (
+    Asked,
+    MakesRoom,
+    Notified,
+    ReconcileBegan,
+    Reserves,
+)
+from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.world import Action
+
+FLUSH_INTERVAL = 300
+"""The longest wait of an unschedulable pod, in seconds (``podMaxInUnschedulablePodsDuration``)."""
 
 
 def _schedulable_pod(seen: ReconcileBegan, key: Any) -> Pod | None:
@@ -47,6 +61,19 @@ def _schedulable_pod(seen: ReconcileBegan, key: Any) -> Pod | None:
         if any(plugin.pre_enqueue and plugin.pre_enqueue(pod) for plugin in memory.plugins)
         else pod
     )
+
+
+def _is_held_back(seen: ReconcileBegan, pod: Pod, process: Process) -> bool:
+    """Return whether the pod waits for its backoff, or for the requests of its preemption."""
+    memory, failed = seen.memory, seen.memory.failed.get(seen.key)
+    if (
+        failed
+        and failed.until > seen.view.now
+        and (failed.is_error or Attempt(seen.view, memory, pod).setting("release") == "1.20")
+    ):
+        return True
+    is_preempting = memory.preempting.get(seen.key) == pod.metadata.uid or pending_last_victim(seen)
+    return bool(is_preempting) and any(each.key == seen.key for each in process.running.values())
 
 
 def _started_cycles(observed: tuple[ReconcileBegan, ...]) -> Iterator[tuple[ReconcileBegan, Pod]]:
@@ -90,7 +117,7 @@ def scheduler_cycle_assumes_or_requeues_pod(
     """After its scheduling cycle, a pod is either assumed or queued for another attempt.
 
     It is marked unschedulable only if it fits on no node, given the cached, assumed and nominated
-    pods.
+    pods. Only its backoff or its own preemption postpones the cycle.
     """
     for seen, pod in _started_cycles(observed):
         process, key = after.processes[seen.process], str(seen.key)
@@ -103,8 +130,14 @@ def scheduler_cycle_assumes_or_requeues_pod(
                 "node and is in no queue"
             )
         failed = memory.failed.get(key)
+        if failed is seen.memory.failed.get(key) and not _is_held_back(seen, pod, process):
+            yield f"{seen.sentence()}, but skips its cycle, although nothing holds the pod back"
         if failed is None or failed is seen.memory.failed.get(key) or failed.is_error:
             continue
+        if any(
+            key == each and due > seen.view.now + FLUSH_INTERVAL for due, each in process.later
+        ) and not was_fault_injected(after, "skew clock"):
+            yield f"{seen.process} does not retry pod {key} within {FLUSH_INTERVAL} s"
         attempt = Attempt(seen.view, seen.memory, pod)
         for name in filter(attempt.surely_fits, attempt.nodes):
             yield f"{seen.process} marks pod {key} unschedulable, although it fits on node {name}"

@@ -1,0 +1,156 @@
+"""What a kubelet leaves as it is: healthy containers, their history, and others' status fields.
+
+Sources: Kubernetes documentation (Pod Lifecycle; Node Status), and ``pkg/kubelet/status``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.oracle.containers import container_statuses, sandbox_of
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
+from wavetank.invariants.kube.oracle.probes import simulate_probes
+from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
+from wavetank.invariants.reference.kubelet.resizes import find_size_errors
+from wavetank.invariants.reference.oracle.kubelet_syncs import synced_pod_of
+from wavetank.invariants.topics import Only
+from wavetank.model.api.meta import condition, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.machine import Sandbox
+from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
+
+_OWN_FIELDS = ("message", "resources", "allocatedResources")
+_OWN_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
+
+
+@transition("kube", source="kuberuntime_manager.go: computePodActions", when=machines)
+def kubelet_leaves_healthy_containers_alone(
+    before: ControlPlane, action: Action, after: ControlPlane
+) -> Iterator[str]:
+    """A kubelet stops a container of a running pod only for a failed probe, even after a restart.
+
+    A started container stays started, and the pod keeps its start and readiness times.
+    """
+    process = getattr(action, "process", "")
+    node = process.removeprefix(KUBELET_PREFIX)
+    if node == process or node not in before.machines or was_fault_injected(after, "skew clock"):
+        return
+    for uid, new in after.machines[node].pods.items():
+        old = before.machines[node].pods.get(uid, new)
+        if old is new or not old.containers or new.state != "running":
+            continue
+        pod = synced_pod_of(before, node, new)
+        if pod and is_active(pod) and new.stops_since is None:
+            for error in _disturbances(
+                pod, old, new, after.now(after.processes[ProcessName(process)])
+            ):
+                yield f"{process} {error} of pod {new.key} without a cause"
+
+
+def _disturbances(pod: Pod, old: Sandbox, new: Sandbox, now: int) -> Iterator[str]:
+    if old.start_time != new.start_time:
+        yield "changes the startTime"
+    if old.evicted and not new.evicted:
+        yield "forgets the eviction"
+    if old.ready_since != new.ready_since and (old.containers, old.gated) == (
+        new.containers,
+        new.gated,
+    ):
+        yield "resets the Ready transition time"
+    for was, run in zip(old.containers, new.containers, strict=True):
+        container = container_of(pod, run.name)
+        if was is run or container is None or was.state != "running":
+            continue
+        if (run.state, run.restarts, run.started_at) != (was.state, was.restarts, was.started_at):
+            is_due = was.ends_at is not None and was.ends_at <= now
+            if not is_due and not (was.behaviour and simulate_probes(container, was).is_over(now)):
+                yield f"stops container {run.name}"
+        elif run.starting and not was.starting:
+            yield f"repeats the startup of container {run.name}"
+
+
+@transition(
+    "kube",
+    source="pkg/kubelet/status/status_manager.go: mergePodStatus, normalizeStatus",
+    sees=(Asked,),
+    by=(KUBELET_PREFIX,),
+    only=Only(requests=(UpdateStatus,)),
+)
+def kubelet_status_write_loses_nothing(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+) -> Iterator[str]:
+    """A kubelet's status write keeps the fields that others own, also for a rejected pod or a Node.
+
+    It has the true times, exit reasons, images and allocated resources of the pod's containers.
+    """
+    for seen in observed:
+        if not isinstance(seen.request, UpdateStatus):
+            continue
+        obj, node = seen.request.obj, seen.process.removeprefix(KUBELET_PREFIX)
+        errors: list[str] = []
+        if isinstance(obj, Node) and seen.key == "heartbeat":
+            errors += _node_losses(seen.view.get(Node, node) or obj, obj)
+        elif isinstance(obj, Pod) and seen.key not in before.processes[seen.process].memory.untold:
+            cached, stored = seen.view.get(Pod, key_of(obj)), after.object(Pod.kind, key_of(obj))
+            if cached and cached == stored and obj.metadata.uid:
+                errors += _pod_losses(cached, obj)
+            sandbox = sandbox_of(after.machines[node], obj) or sandbox_of(
+                before.machines[node], obj
+            )
+            if sandbox and sandbox.containers and obj.status.container_statuses:
+                errors += (*_history_errors(obj, sandbox), *find_size_errors(obj, sandbox))
+        yield from (f"{seen.sentence()}, but {each}" for each in errors)
+
+
+def _node_losses(old: Node, new: Node) -> Iterator[str]:
+    for was in old.status.conditions:
+        now = condition(new.status.conditions, was.type)
+        is_transition = now and now.status != was.status and was.type in _OWN_NODE_CONDITIONS
+        if now != was and not is_transition:
+            yield f"it changes the condition {was.type} without a transition"
+    if old.status.rest.discard("volumesInUse") != new.status.rest.discard("volumesInUse"):
+        yield "it changes fields that it does not own"
+
+
+def _pod_losses(old: Pod, new: Pod) -> Iterator[str]:
+    was, now = ([each.type for each in pod.status.conditions] for pod in (old, new))
+    for name in sorted({*was} - {*now, "PodResizePending"}):
+        yield f"it drops the condition {name}"
+    if len(now) - len({*now}) > len(was) - len({*was}):
+        yield "it lists a condition twice"
+    for name, value in old.status.rest.items():
+        if name not in _OWN_FIELDS and new.status.rest.get(name) != value:
+            yield f"it changes status.{name}"
+    if old.status.pod_ip and not new.status.pod_ip:
+        yield "it drops the podIP"
+
+
+def _history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+    statuses, containers = (
+        container_statuses(pod),
+        (*pod.spec.init_containers, *pod.spec.containers),
+    )
+    if [(e.name, e.image) for e in statuses] != [(e.name, e.image) for e in containers]:
+        yield "its container statuses do not have the names, order and images of the spec"
+        return
+    if pod.status.start_time != sandbox.start_time:
+        yield f"its startTime is not {sandbox.start_time}"
+    ready = condition(pod.status.conditions, "Ready")
+    if not is_terminal(pod) and (not ready or ready.last_transition_time != sandbox.ready_since):
+        yield f"its Ready condition lacks the lastTransitionTime {sandbox.ready_since}"
+    for status, run in zip(statuses, sandbox.containers, strict=True):
+        if status.state.running and not pod.status.pod_ip:
+            yield f"it has no podIP, although container {run.name} is running"
+        last = status.state.terminated or status.last_state.terminated
+        if run.exit_code is None or (run.state == "running" and is_terminal(pod)):
+            continue
+        reason = run.ended_for or ("Error" if run.exit_code else "Completed")
+        if not last or (last.reason, last.finished_at) != (reason, run.finished_at):
+            yield f"it omits that container {run.name} ended at t={run.finished_at} s ({reason})"

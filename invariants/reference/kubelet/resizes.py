@@ -1,0 +1,72 @@
+"""In-place resize: every pod sync decides on it, and every status reports the result.
+
+Source: Kubernetes documentation (Resize CPU and Memory Resources assigned to Containers).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.kubelet.resizes import expected_resize_reason
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.pods import is_active
+from wavetank.invariants.kube.oracle.resizes import pending_resize_reason, reserved_spec
+from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.pod_sizes import Sizes
+from wavetank.model.client.observed import ReconcileBegan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.machines.machine import Sandbox
+from wavetank.model.world import Action
+
+
+def _sizes(spec: PodSpec) -> Sizes:
+    return spec.resources, *(each.resources for each in (*spec.init_containers, *spec.containers))
+
+
+@transition(
+    "kube",
+    source="pkg/kubelet/allocation: handlePodResourcesResize",
+    sees=(ReconcileBegan,),
+    by=(KUBELET_PREFIX,),
+)
+def kubelet_sync_allocates_resize_if_it_fits(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
+) -> Iterator[str]:
+    """A pod sync allocates all desired requests and limits if they fit, and otherwise none."""
+    for seen in observed:
+        pod = seen.view.get(Pod, str(seen.key))
+        if pod is None or pod.metadata.generation < 2 or not is_active(pod):
+            continue
+        node, uid = pod.spec.node_name, pod.metadata.uid
+        old, new = (each.machines[node].pods.get(uid) for each in (before, after))
+        if not (old and new and old.allocated) or new.state != "running" or new.evicted:
+            continue
+        if new.stops_since is not None or uid in after.processes[seen.process].memory.refused:
+            continue
+        desired = _sizes(pod.spec)
+        reason = (
+            "" if desired == old.allocated else expected_resize_reason(after.machines[node], pod)
+        )
+        expected = (
+            (old.allocated, old.requests)
+            if reason
+            else (desired, requests_of(pod.spec).discard("pods"))
+        )
+        if new.resize.removeprefix("Completed") != reason:
+            yield f"{seen.sentence()}: its resize is {new.resize!r}, not {reason or 'Completed'}"
+        elif (new.allocated, new.requests) != expected:
+            yield f"{seen.sentence()}, which then lacks its {'old' if reason else 'desired'} size"
+
+
+def find_size_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+    """Yield where a status contradicts the resources that the node has allocated to the pod."""
+    if pod.metadata.generation < 2 or not sandbox.allocated or not sandbox.resize:
+        return
+    if pending_resize_reason(pod) != sandbox.resize.removeprefix("Completed"):
+        yield f"PodResizePending does not show that the resize is {sandbox.resize}"
+    listed = _sizes(reserved_spec(pod, with_desired=False))
+    for shown, held in zip(listed, sandbox.allocated, strict=True):
+        if shown and held and (shown.requests, shown.limits) != (held.requests, held.limits):
+            yield "it does not list the allocated requests and limits"

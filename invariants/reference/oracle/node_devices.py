@@ -1,0 +1,120 @@
+"""Whether a node's devices suffice for the claims of its pods, when no allocation is stored.
+
+Source: Kubernetes documentation (Dynamic Resource Allocation). As in the model, network-attached
+and shareable devices never run out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from wavetank.invariants.kube.oracle.devices import (
+    CLAIM,
+    CLASS,
+    SLICE,
+    alternatives,
+    count_of,
+    has_distinct_choices,
+    published,
+    reaches,
+    requests_of,
+    verdicts,
+)
+from wavetank.invariants.kube.oracle.filters import PlacedPods
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.client.view import View
+
+Device = tuple[Any, Any, Any]
+"""A device's slice spec, its own fields, and whichever of the two selects its nodes."""
+
+
+class _Undecided(Exception):
+    """A selector is not understood, or a placed pod has lost its class."""
+
+
+def find_device_conflict(view: View, pod: Pod, node: Node, placed: PlacedPods) -> str | None:
+    """Return why the pod cannot get its devices on the node, "" if it can, or None if unknown."""
+    own = dict(_claims(view, pod))
+    if not all(own.values()):
+        return "one of its claims or templates does not exist"
+    ways = (way for claim in own.values() for r in requests_of(claim) for way in alternatives(r))
+    if not all(view.get(CLASS, str(way["deviceClassName"])) for way in ways):
+        return "one of its device classes does not exist"
+    devices, held = _current_devices(view), dict[str, Any]()
+    attached = [each for each in devices if not each[2].get("nodeName")]
+    here = [each for each in devices if reaches(node, each[2])]
+    try:
+        for other, name in placed:
+            for key, claim in _claims(view, other):
+                if name == node.metadata.name:
+                    held[key] = claim
+                elif key in own and not all(
+                    any(_suitable(view, way, attached) for way in alternatives(request))
+                    for request in requests_of(claim)
+                ):
+                    return f"its claim {key} is in use on node {name}"
+        wanted: list[set[str]] = []
+        for key, claim in (held | own).items():
+            for request in requests_of(claim) if claim else ():
+                if key in held and len(held) > 1 and len(alternatives(request)) > 1:
+                    return None  # the choice depends on the order of the pods
+                options = ([*wanted, *_needs(view, way, here)] for way in alternatives(request))
+                if (found := next(filter(has_distinct_choices, options), None)) is None:
+                    return None if key in held else "the node has too few free devices"
+                wanted = found
+    except _Undecided:
+        return None
+    return ""
+
+
+def _claims(view: View, pod: Any) -> Iterator[tuple[str, Any]]:
+    """Yield a key and the claim or template, if it exists. Shared claims have equal keys."""
+    namespace = pod.metadata.namespace
+    for each in pod.spec.rest.get("resourceClaims") or ():
+        if name := each.get("resourceClaimName"):
+            yield f"{namespace}/{name}", view.get(CLAIM, f"{namespace}/{name}")
+        elif name := each.get("resourceClaimTemplateName"):
+            template = view.get("ResourceClaimTemplate", f"{namespace}/{name}")
+            yield f"{pod.metadata.uid} {each['name']}", template
+
+
+def _current_devices(view: View) -> list[Device]:
+    """Return the devices in the newest generation of each pool."""
+
+    def version(spec: Any) -> tuple[tuple[str, str], int]:
+        return (spec["driver"], spec["pool"]["name"]), spec["pool"].get("generation") or 0
+
+    newest = dict(sorted(version(each.spec.rest) for each in view.list(SLICE))).items()
+    return [
+        (spec, device, device if spec.get("perDeviceNodeSelection") else spec)
+        for _, spec, device in published(view.list(SLICE))
+        if version(spec) in newest
+    ]
+
+
+def _suitable(view: View, request: Any, devices: Sequence[Device]) -> dict[str, Device]:
+    device_class, found = view.get(CLASS, request["deviceClassName"]), {}
+    for number, each in enumerate(devices):
+        said = verdicts(request, device_class, *each[:2]) if device_class else {None}
+        if False not in said:
+            if None in said:
+                raise _Undecided
+            found[str(number)] = each
+    return found
+
+
+def _needs(view: View, request: Any, devices: Sequence[Device]) -> list[set[str]]:
+    """Return the candidates for each device that the request takes for itself."""
+    suitable = _suitable(view, request, devices)
+    count = len(suitable) if request.get("allocationMode") == "All" else count_of(request)
+    if not 0 < count <= len(suitable):
+        return [set()]
+    exclusive = {
+        name
+        for name, (_, device, where) in suitable.items()
+        if where.get("nodeName") and not device.get("allowMultipleAllocations")
+    }
+    shared = count if request.get("adminAccess") else len(suitable) - len(exclusive)
+    return [exclusive] * (count - shared)
