@@ -13,11 +13,16 @@ The recipe's ``manifests`` is a JSON object with these keys, all optional:
   other fields of their classes, and ``only: first`` or ``only: last`` of the matching objects.
 - ``snapshot``: in place of nodes and objects, the lines of a snapshot (``snapshots.py``). Its words
   may also stand for an operation's manifest or, as ``to``, for the body of a patch.
+
+Lists of manifests may be nested. A manifest may be written ``{KIND NAME: [PART, ...]}``. The parts
+are merged, and hold fields of the spec, ``status``, ``labels``, ``finalizers`` or ``namespace``.
+A pod's first container is ``app``, which is also the key for its fields.
 """
 
 from __future__ import annotations
 
 import json
+from functools import reduce
 from typing import Any
 
 from wavetank.generation.draft import (
@@ -26,6 +31,7 @@ from wavetank.generation.draft import (
     Manifest,
     identity,
     manifest,
+    merged,
     to_object,
 )
 from wavetank.generation.edits import Edit, object_name
@@ -52,7 +58,7 @@ def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
     """Return the same, and its edits by number. Raises ``ValueError`` for an unknown key."""
     data, draft = json.loads(text), Draft()
     for name in _MANIFEST_LISTS:
-        getattr(draft, name).extend(map(_completed, data.pop(name, ())))
+        getattr(draft, name).extend(_manifests(data.pop(name, [])))
     patches = tuple(ObjectPatch(*each) for each in data.pop("patches", ()))
     deletions = tuple(ObjectDeletion(*each) for each in data.pop("deletions", ()))
     draft.settings |= {"patches": patches, "deletions": deletions}
@@ -72,6 +78,23 @@ def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
     return draft, dict(enumerate(edits, 1))
 
 
+def _manifests(data: Any) -> list[Manifest]:
+    if isinstance(data, list):
+        return [each for item in data for each in _manifests(item)]
+    return [_completed(data)]
+
+
+def _from_parts(title: str, parts: list[Manifest]) -> Manifest:
+    (kind, name), spec = title.split(), reduce(merged, parts, dict[str, Any]())
+    metadata = {key: spec.pop(key) for key in ("labels", "finalizers", "namespace") if key in spec}
+    if kind == "Pod":
+        app = {"name": "app", "image": "web:1"} | spec.pop("app", {})
+        spec["containers"] = [app, *spec.get("containers", ())]
+    status = {"status": spec.pop("status")} if "status" in spec else {}
+    result = manifest(kind, name, metadata=metadata, spec=spec, **status)
+    return merged(_completed(name), result) if kind == "Node" else result
+
+
 def _completed(data: Manifest | str) -> Manifest:
     if isinstance(data, str):
         labels = {"kubernetes.io/hostname": data}
@@ -80,6 +103,8 @@ def _completed(data: Manifest | str) -> Manifest:
             "conditions": [{"type": "Ready", "status": "True"}],
         }
         return manifest("Node", data, metadata={"labels": labels}, status=status)
+    if len(data) == 1:
+        return _from_parts(*next(iter(data.items())))
     return data | manifest(data["kind"], "", metadata=data["metadata"])
 
 
@@ -88,7 +113,7 @@ def _edit(draft: Draft, operations: Any) -> Edit:
     revert: list[Action] = []
     for given in operations if isinstance(operations, list) else [operations]:
         each = snapshot_manifests([given])[0] if isinstance(given, str) else given
-        if "kind" not in each:
+        if "patch" in each or "delete" in each:
             make.append(_patch_or_deletion(draft, each))
             continue
         draft.later.append(_completed(each))

@@ -62,7 +62,7 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
 
     Pods that a custom plugin, a profile or a device claim may hold back are excluded. So are
     those behind the nomination of a pod that a finalizer keeps: it ends only when that pod is gone
-    (``eventhandlers.go``).
+    (``eventhandlers.go``). A pod that never preempts also keeps a nomination that a user gave it.
     """
     configs, name = plane.config.schedulers, pod.spec.scheduler_name
     if not needs_scheduling(pod) or name not in scheduler_names(configs):
@@ -80,7 +80,12 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
         return False
     lowest = min([0, *(each.value for each in plane.objects("PriorityClass"))])
     for other in plane.objects(Pod.kind):
-        if is_deleting(other) and not other.spec.node_name:
+        is_stuck = (
+            other.status.nominated_node_name
+            and other.spec.rest.get("preemptionPolicy") == "Never"
+            and other is not pod
+        )
+        if (is_deleting(other) or is_stuck) and not other.spec.node_name:
             # A nomination counts even if the scheduler has failed to write it.
             may_be_nominated = other.status.nominated_node_name or other.spec.priority > lowest
             if may_be_nominated and other.spec.priority >= pod.spec.priority:

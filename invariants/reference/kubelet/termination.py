@@ -166,6 +166,8 @@ def _check_container_stop(
     left = pod.spec.termination_grace_period_seconds
     hook, since = hook_duration(container, "preStop", run), termination_start(pod, sandbox)
     if since is not None and not run.stopped_for:
+        if since == now and not is_deleting(pod) and simulate_probes(container, run).is_over(now):
+            return  # in this same sync, a failed probe has stopped it first
         left = since + grace_period(pod) - now
         # a sidecar's hook starts without waiting for its turn
         if container.restart_policy == "Always":

@@ -226,6 +226,10 @@ def scheduler_requeues_pod_once_it_fits(
     seen = observed[-1]
     if not is_scheduler(seen.process) or not after.processes[seen.process].memory.failed:
         return
+    was, now = (each.processes[seen.process].memory for each in (before, after))
+    is_unchanged = was.assumed is now.assumed and was.nominated is now.nominated
+    if is_unchanged and len(observed) == 1 and isinstance(seen, ReconcileRan):
+        excused |= now.failed.keys() - {seen.key}  # an earlier step has checked them
     for attempt in parked_pods(after, after.processes[seen.process], excused):
         for name in attempt.nodes:
             if _fits_without_further_events(attempt, name):

@@ -1,0 +1,96 @@
+"""The written seeds of the kubelet and the scheduler expose omitted rules to their invariants."""
+
+from random import Random
+
+import pytest
+
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.worlds.kube import KUBE
+from wavetank.scenarios.search import ScenarioSearch
+from wavetank.scenarios.seed_corpus import shipped_seeds
+
+EVERY_NODE = "scheduler_filters_and_scores_every_node"
+STATUS = "kubelet_status_write_loses_nothing"
+
+CASES = [
+    (EVERY_NODE, "scheduler/filters and scores", ("scoring", "with_tag", ':latest"', '"')),
+    (
+        EVERY_NODE,
+        "scheduler/devices",
+        ("devices", "_take", "max(len(suitable), 1)", "len(suitable)"),
+    ),
+    (EVERY_NODE, "scheduler/devices", ("devices", "_take", 'request.get("adminAccess")', "False")),
+    (
+        "scheduler_binds_only_to_nodes_passing_filters",
+        "scheduler/blocked by an assumed pod",
+        ("storage", "_disk", "if name in source", "if False"),
+    ),
+    (
+        "scheduler_cycle_assumes_or_requeues_pod",
+        "scheduler/course of a preemption",
+        ("preempting", "preempt", ".discard(last[0])", ""),
+    ),
+    (
+        STATUS,
+        "kubelet/admission",
+        ("status", "failed", "reason=reason", "reason=reason, conditions=()"),
+    ),
+    (STATUS, "kubelet/back-off", ("status", "_status", "began, run.finished_at", "began, None")),
+    (
+        STATUS,
+        "kubelet/resizes",
+        ("resize", "with_resize_status", "sandbox.allocated", "sizes_of(pod.spec)"),
+    ),
+    (
+        "kubelet_sync_allocates_resize_if_it_fits",
+        "kubelet/resizes",
+        ("resize", "after_resize", '("cpu", "memory")', '("cpu",)'),
+    ),
+    (
+        "kubelet_leaves_healthy_containers_alone",
+        "kubelet/unscripted containers",
+        (
+            "reporting",
+            "with_gates",
+            "return sandbox\n",
+            "return evolve(sandbox, ready_since=now)\n",
+        ),
+    ),
+    (
+        "kubelet_sync_refreshes_mounted_config",
+        "kubelet/configuration",
+        ("references", "read_again", ".update(found.versions)", ""),
+    ),
+    (
+        "kubelet_sync_starts_container_with_dependencies",
+        "kubelet/claims",
+        (
+            "mounting",
+            "mount",
+            '!= "Bound"',
+            '!= "Bound" or response.obj.metadata.deletion_timestamp',
+        ),
+    ),
+    (
+        "kubelet_starts_all_due_containers",
+        "kubelet/static pods",
+        ("kubelet", "sync_pod", "return result", "return None"),
+    ),
+]
+
+
+def is_violated(invariant, name):
+    (seed,) = (each for each in shipped_seeds() if each.name == name)
+    search = ScenarioSearch(Checker.of(KUBE, [invariant_named(KUBE, invariant)]), Random(0))
+    runs = (search.play(each).run for each in seed.expanded())
+    return any(found.invariant.name == invariant for run in runs for found in run.findings)
+
+
+@pytest.mark.parametrize(("invariant", "seed", "edit"), CASES)
+def test_an_omitted_rule_violates_its_invariant(invariant, seed, edit):
+    assert not is_violated(invariant, seed)
+    module = f"wavetank.model.{seed.partition('/')[0]}.{edit[0]}"
+    with apply_edits([SourceEdit(module, *edit[1:])]):
+        assert is_violated(invariant, seed)
