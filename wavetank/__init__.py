@@ -221,6 +221,7 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.observed import StoppedLeading as StoppedLeading
     from wavetank.model.cluster.real_components import ComponentFailed as ComponentFailed
     from wavetank.model.cluster.real_components import ReleasesCompared as ReleasesCompared
+    from wavetank.model.client.observed import NodesEvaluated as NodesEvaluated
     from wavetank.model.client.observed import Notified as Notified
     from wavetank.model.client.observed import ReconcileBegan as ReconcileBegan
     from wavetank.model.client.observed import Asked as Asked

@@ -61,8 +61,12 @@ def trainer(replicas, claims=OWN):
     return thing("Deployment", "train", "apps", spec=spec)
 
 
-def schedule(*objects):
-    run = Run(KUBE, KubeConfig(objects=decoded(*objects)), Checker.of(KUBE, invariants_for(KUBE)))
+def schedule(*objects, **config):
+    run = Run(
+        KUBE,
+        KubeConfig(objects=decoded(*objects), **config),
+        Checker.of(KUBE, invariants_for(KUBE)),
+    )
     for _ in range(4):
         if run.follow(calm_round(run.world)):
             break
@@ -102,7 +106,7 @@ def test_a_shared_claim_keeps_its_node_when_the_slice_is_deleted():
 
 def test_the_invariant_catches_a_device_given_twice(monkeypatch):
     monkeypatch.setattr(devices, "dynamic_resources", lambda *_: None)
-    run = schedule(GPU, claim(), trainer(4), *(gpus(f"n{n}", "a") for n in (1, 2, 3)))
+    run = schedule(GPU, claim(), trainer(2), gpus("n1", "a"), nodes=KubeConfig().nodes[:1])
     assert run.findings[0].invariant.name == "scheduler_never_overcommits_devices"
 
 

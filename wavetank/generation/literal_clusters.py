@@ -86,7 +86,9 @@ def _manifests(data: Any) -> list[Manifest]:
 
 def _from_parts(title: str, parts: list[Manifest]) -> Manifest:
     (kind, name), spec = title.split(), reduce(merged, parts, dict[str, Any]())
-    metadata = {key: spec.pop(key) for key in ("labels", "finalizers", "namespace") if key in spec}
+    metadata: Manifest = {
+        key: spec.pop(key) for key in ("labels", "finalizers", "namespace") if key in spec
+    }
     if kind == "Pod":
         app = {"name": "app", "image": "web:1"} | spec.pop("app", {})
         spec["containers"] = [app, *spec.get("containers", ())]

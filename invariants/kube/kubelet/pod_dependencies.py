@@ -119,14 +119,14 @@ def mounted_config_eventually_updates(plane: ControlPlane) -> Iterator[str]:
 
     That includes an optional one that is created later. ``subPath`` mounts are exempt.
     """
-    for machine in plane.machines.values():
+    for node, machine in plane.machines.items():
         for sandbox in machine.pods.values():
             pod = plane.object(Pod.kind, sandbox.key)
             if pod is not None and pod.metadata.uid == sandbox.uid:
-                yield from find_stale_mounts(plane, pod, sandbox)
+                yield from find_stale_mounts(plane, node, pod, sandbox)
 
 
-def find_stale_mounts(plane: ControlPlane, pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+def find_stale_mounts(plane: ControlPlane, node: str, pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield each ConfigMap and Secret that a running pod mounts at an outdated version."""
     namespace = pod.metadata.namespace
     if not volumes_of(pod.spec) or not is_running_normally(pod, sandbox):
@@ -139,7 +139,7 @@ def find_stale_mounts(plane: ControlPlane, pod: Pod, sandbox: Sandbox) -> Iterat
         version = sandbox.mounted.get(name)
         if current and current.mod_revision != version and name not in plane.config.granted:
             yield (
-                f"pod {sandbox.key} on node {pod.spec.node_name} still mounts {name} at "
+                f"pod {sandbox.key} on node {node} still mounts {name} at "
                 f"resourceVersion {version}; the current resourceVersion is {current.mod_revision}"
             )
 

@@ -312,4 +312,4 @@ def kubelet_sync_refreshes_mounted_config(
     """Each sync of a running pod brings its ConfigMap and Secret volumes up to date."""
     for sync in () if outdated else completed_syncs(after, observed, look):
         if sync.sandbox is not None:
-            yield from find_stale_mounts(after, sync.pod, sync.sandbox)
+            yield from find_stale_mounts(after, sync.machine.name, sync.pod, sync.sandbox)

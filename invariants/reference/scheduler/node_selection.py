@@ -104,7 +104,7 @@ def scheduler_filters_and_scores_every_node(
     for name in filter(attempt.surely_fits, seen.rejections):
         reasons = ", ".join(seen.rejections[name].reasons)
         yield f"{seen.sentence()}, and rejects node {name} ({reasons}), although the pod fits there"
-    for name in seen.scores:
+    for name in sorted(seen.scores, key=lambda e: -seen.scores[e])[1:]:  # the first gets the pod
         if why := attempt.find_conflict(name) or attempt.device_conflict(name):
             yield f"{seen.sentence()}, and accepts node {name}, which fails a filter: {why}"
     if len(seen.scores) < 2 or seen.memory.plugins or attempt.setting("release") == "1.20":

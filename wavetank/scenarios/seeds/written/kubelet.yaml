@@ -200,6 +200,7 @@ static pods:
   static_pods:
     - Pod a: [*plain, {app: {image: fails-later, resources: *one, readinessProbe: *probe}, initContainers: [*init]}]
     - Pod b: [*plain, *never, {app: {image: done}, initContainers: [*sidecar]}]
+    - Pod d: [*plain, {app: {image: fails}, containers: [{name: other, image: hangs, livenessProbe: *probe}]}]
   objects: [Pod c: [*plain, {app: {resources: *one}}]]
   edits: *edits
   script: hold cordon*; settle; wait 2; stop
