@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.client.observed import NodesEvaluated
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.coordination import Lease
 from wavetank.model.apiserver.requests import describe
-from wavetank.model.client.observed import Answered, Notified, OfElection, ReconcileRan
+from wavetank.model.client.observed import (
+    Answered,
+    NodesEvaluated,
+    Notified,
+    OfElection,
+    ReconcileRan,
+)
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, process_and_stream
 from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
