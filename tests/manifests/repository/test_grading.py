@@ -94,19 +94,22 @@ def test_a_config_map_may_be_kept_out_of_git_with_the_secrets(secrets, warnings)
 
 
 @pytest.mark.parametrize(
-    ("old", "option", "is_read"),
+    ("old", "options", "is_read"),
     [
-        ({"Ports": [1], "Env": 1}, "", True),
-        ({"Ports": [1], "Env": 1}, "ServerSideApply=true", False),
-        ({"Ports": [2], "Env": 1}, "", False),
-        ({"Ports": [1]}, "", False),
+        ({"Ports": [1], "Env": 1}, ("", ""), True),
+        ({"Ports": [1], "Env": 1}, ("ServerSideApply=true",) * 2, True),
+        ({"Ports": [1], "Env": 1}, ("", "ServerSideApply=true"), False),
+        ({"Ports": [2], "Env": 1}, ("", ""), False),
+        ({"Ports": [1]}, ("", ""), False),
     ],
 )
-def test_argo_cd_drops_the_unknown_fields_of_the_base(old, option, is_read):
-    spec = f"source: {{repoURL: '{URL}', path: web}}, syncPolicy: {{syncOptions: [{option}]}}"
-    write({"app.yaml": custom("Application", spec)})
-    containers = container(**old), container(Ports=[1], Env=1, args=["new"])
-    versions = (read(as_files({"web/a.yaml": [workload(each)]})) for each in containers)
+def test_old_unknown_fields_count_only_if_the_change_makes_them_fail(old, options, is_read):
+    def version(own, option):
+        spec = f"source: {{repoURL: '{URL}', path: web}}, syncPolicy: {{syncOptions: [{option}]}}"
+        write({"app.yaml": custom("Application", spec)})
+        return read(as_files({"web/a.yaml": [workload(own)]}))
+
+    versions = map(version, (container(**old), container(Ports=[1], Env=1, args=["new"])), options)
     pair, _ = without_dropped_fields(Pair(*(each.environments[0] for each in versions)))
     assert len(pair.changed) == 1
     assert bool(pair.new.manifests().of_kind("Deployment")) == is_read
