@@ -5,7 +5,8 @@
     real_trials.py DIR story NAME...                  print what happens in `seed:17` or `new:4001`
 
 `seeds` plays each seed in its varied cluster (`seed:17:0`). `--form` selects its plain cluster
-(`seed:17`) or its branches (`seed:17:1` and up) instead.
+(`seed:17`) or its branches (`seed:17:1` and up) instead, and `all` plays varied and branches.
+`--only '*/*'` selects the seeds of `seeds/written/`, whose names are FILE/NAME.
 
 Each alarm is one line of JSON. Its `trial` is a NAME that stays valid when the corpus changes. The
 last line has the number of runs, and their rate for each minute of CPU time, with the programs'.
@@ -47,13 +48,15 @@ def trial_named(name: str) -> Trial | None:
     return new_trial(KUBE, Random(int(number)), parents or shipped_seeds())
 
 
-def seed_names(form: str) -> Iterator[str]:
+def seed_names(form: str, pattern: str) -> Iterator[str]:
     """Yield the names of the corpus's trials in one form."""
     for number, seed in enumerate(real_seeds()):
-        if form == "branches":
+        if not seed.matches(pattern):
+            continue
+        if form != "branches":
+            yield f"seed:{number}" if form == "plain" else f"seed:{number}:0"
+        if form in ("branches", "all"):
             yield from (f"seed:{number}:{at + 1}" for at in range(len(seed.branches)))
-        else:
-            yield f"seed:{number}:0" if form == "varied" else f"seed:{number}"
 
 
 def story(run: RealRun) -> Iterator[str]:
@@ -84,13 +87,16 @@ def main() -> None:
     parser.add_argument("folder")
     parser.add_argument("mode", choices=("seeds", "new", "story"))
     parser.add_argument("words", nargs="*")
-    parser.add_argument("--form", choices=("varied", "plain", "branches"), default="varied")
+    parser.add_argument("--form", choices=("varied", "plain", "branches", "all"), default="varied")
+    parser.add_argument(
+        "--only", default="*", help="shell pattern for a seed's name, id or subject"
+    )
     parser.add_argument("--part", default="0/1")
     parser.add_argument("--stories", type=Path, help="folder for the story of each alarm")
     options = parser.parse_args()
     release, checker, words = find_release(options.folder), real_checker(KUBE), options.words
     if options.mode == "seeds":
-        names = list(seed_names(options.form))
+        names = list(seed_names(options.form, options.only))
     elif options.mode == "new":
         first, count, *words = words
         subject = "".join(f":{each}" for each in words if each in REAL_SUBJECTS)

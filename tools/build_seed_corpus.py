@@ -11,7 +11,9 @@ write    Rank the seeds, and write both tiers.
 
 Results go to a journal at once, so the same command resumes an interrupted build. Delete it
 after changing the model. Processes with different --part share a journal and divide the work. A
-violation on the unmodified model is printed, left out, and makes the exit code 1.
+violation on the unmodified model is printed, and makes the exit code 1. A new seed or branch with one
+is left out. Nothing is written if a written or pinned seed would be lost, or a catalogued bug has
+no seed in the first tier. The files in seeds/written/ are measured, but never changed.
 """
 
 from __future__ import annotations
@@ -23,15 +25,15 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import cached_property
 from pathlib import Path
-from random import Random
 from typing import Any, TypeVar
 from zlib import crc32
 
 from attrs import evolve
 from conformance_seeds import conformance_scenarios
+from play_seeds import checked_search
 from seed_features import SORT_MASK, Recorder, Sort, feature
 from seed_growth import Grower, without_unused_edits
 from seed_mutants import omissions
@@ -42,10 +44,6 @@ from wavetank.conditions.recording import KUBERNETES_PACKAGES, record_conditions
 from wavetank.defects.bank import all_defects, put_back
 from wavetank.defects.defect import Defect
 from wavetank.drivers.overhead import rare_collections
-from wavetank.extensions import invariants_for
-from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Kind
-from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.step_failures import hang_watchdog
 from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import (
@@ -61,11 +59,14 @@ T = TypeVar("T")
 
 STAGES = ("measure", "convert", "search", "pin", "mutate", "grow", "check", "write")
 
-FIRST_TIER_COST = 68_000
-"""The small steps that a default hunt has time for."""
+FIRST_TIER_COST = 62_000
+"""The small steps that a default hunt has time for, besides those of ``seeds/written/``."""
 
-GROWN_FACTOR = 1.4
+GROWN_FACTOR = 1.15
 """The multiple of that cost up to which seeds get variations and branches."""
+
+PRICE_FACTOR = 1.1
+"""Branches displace seeds, so they need this multiple of the last seed's value per step."""
 
 MAX_PIN_ATTEMPTS, MAX_MUTANT_ATTEMPTS = 100, 16
 """The most seeds that are played with one catalogued bug, and with one mutant."""
@@ -107,7 +108,10 @@ class Build:
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.options, self.journal, self.violations = options, Journal(options.journal), 0
-        self.seeds = {e.id: evolve(e, vary={}, branches=()) for e in shipped_seeds() if not e.name}
+        self.given = {each.id: each for each in shipped_seeds() if each.name}
+        self.seeds = {
+            e.id: evolve(e, vary={}, branches=()) for e in shipped_seeds() if e.id not in self.given
+        }
         self.defects = {each.id: each for each in all_defects() if each.is_benchmark}
 
     def measure(self) -> None:
@@ -117,6 +121,9 @@ class Build:
                 self.journal.put("measure", seed.id, entry := grower.measure(seed))
                 if entry is None:
                     print(f"left out: {seed.to_json()}", flush=True)
+            given = self.journal["given"]
+            for seed in self._own([e for key, e in self.given.items() if key not in given]):
+                self.journal.put("given", seed.id, grower.features_with_branches(seed))
 
     def convert(self) -> None:
         known = self.journal["convert"]
@@ -141,7 +148,7 @@ class Build:
     def pin(self) -> None:
         entries, known = self._plain(), self.journal["pin"]
         times = times_reached(entries)
-        for name in self._own([each for each in self.defects if each not in known]):
+        for name in self._own([each for each in self.defects if not known.get(each)]):
             defect = self.defects[name]
             near = {e: w / times[e] for e, w in _nearness(defect, self._goals) if times[e]}
             scores = {e: sum(near[f] for f in near.keys() & e.features) / e.cost for e in entries}
@@ -165,16 +172,19 @@ class Build:
         print(f"  {len(work):,} mutants", flush=True)
         for name in self._own(sorted(work, key=lambda each: work[each][0])):
             _, mutant, reaching = work[name]
-            with suppress(Exception):  # the mutant does not compile, or no cluster starts
+            try:
                 seed = self._detecting(mutant, (ranked[place].seed for place in reaching))
-                self.journal.put("mutate", name, seed and seed.id)
+            except Exception as error:  # the mutant does not compile, or no cluster starts
+                seed = None
+                print(f"mutant {name} is skipped: {type(error).__name__}", flush=True)
+            self.journal.put("mutate", name, seed and seed.id)
 
     def grow(self) -> None:
         hosts, price = best_within(self._plain(), GROWN_FACTOR * self.options.cost)
         grown, by_seed = self.journal["grow"], {each.seed: each for each in hosts}
         with self._grower(len(grown)) as grower:
             grower.times = times_reached(e for h in hosts for e in grown.get(h.seed.id, [h]))
-            grower.price = price
+            grower.price = price * PRICE_FACTOR
             for seed in self._own([each for each in by_seed if each.id not in grown]):
                 family, others = grower.grow(by_seed[seed], varies=not seed.is_pinned)
                 self.journal.put("grow", seed.id, family)
@@ -190,6 +200,17 @@ class Build:
         first, second = self._tiers()
         while not self._check(_with_progress((*first, *second))):
             first, second = self._tiers()
+        kept, early, pins = (
+            {e.id for e in (*first, *second)},
+            {e.id for e in first},
+            self.journal["pin"],
+        )
+        if lost := [
+            k for k, e in self.seeds.items() if (e.is_written or e.is_pinned) and k not in kept
+        ]:
+            sys.exit(f"these seeds fail or are rejected; fix or remove them: {' '.join(lost)}")
+        if missed := [name for name in self.defects if pins.get(name) not in early | {*self.given}]:
+            sys.exit(f"no seed of the first tier detects {' '.join(missed)}; run `pin`, or add one")
         replace_file(SECOND_TIER, format_scenarios(second))
         replace_file(SEEDS_FOLDER / "kube.jsonl", format_scenarios(first))
         for path in {*SEEDS_FOLDER.glob("*.jsonl")} - {SECOND_TIER, SEEDS_FOLDER / "kube.jsonl"}:
@@ -233,7 +254,7 @@ class Build:
         pinned, holds, entries = {*self.journal["pin"].values()}, self.journal["check"], []
         kills = Counter(self.journal["mutate"].values())
         for key, entry in self.journal["measure"].items():
-            if entry and holds.get(key, True):
+            if entry and holds.get(key, True) and key not in self.given:
                 seed = self.seeds.get(key, entry.seed)
                 marks = {
                     Sort.WRITTEN: seed.is_written,
@@ -264,29 +285,39 @@ class Build:
         """Rank the seeds. The second tier has those that are written, or add a condition."""
         first: dict[Scenario, list[Entry]] = {}
         second: dict[Scenario, list[Entry]] = {}
+        measured = self.journal["given"]
+        given = {e for key in self.given for e in measured.get(key, ())}
         reached, cost = set[int](), 0
-        for entry, _ in rank(self._grown()):
+        for entry, _ in rank(self._grown(), given):
             new = {e for e in set(entry.features) - reached if e & SORT_MASK <= Sort.SUPPORT}
             if (cost := cost + entry.cost) <= self.options.cost:
                 first.setdefault(entry.seed, []).append(entry)
-            elif not entry.branch and (entry.seed.is_written or new):
+            elif not entry.branch and (entry.seed.is_written or entry.seed.is_pinned or new):
                 second[entry.seed] = [entry]
             elif entry.seed in second and cost <= GROWN_FACTOR * self.options.cost:
                 second[entry.seed].append(entry)
             else:
                 continue
             reached.update(entry.features)
-        ranked = [each.seed for each, _ in rank([*map(_joined, first.values())])]
+        ranked = [each.seed for each, _ in rank([*map(_joined, first.values())], given)]
         return ranked, [_joined(family).seed for family in second.values()]
 
     @cached_property
     def _checked(self) -> ScenarioSearch:
-        invariants = [each for each in invariants_for(KUBE, "") if each.kind is not Kind.SOMETIMES]
-        return ScenarioSearch(Checker.of(KUBE, invariants), Random(0))
+        return checked_search()
 
     def _detecting(self, defect: Defect, seeds: Iterable[Scenario]) -> Scenario | None:
-        with put_back(defect):
-            return next((e for e in seeds if (o := self._checked.play(e)) and o.run.findings), None)
+        """Return the first seed that fails with the defect, and holds without it."""
+        remaining = iter(seeds)
+        while True:
+            with put_back(defect):
+                seed = next(filter(self._fails, remaining), None)
+            if seed is None or not self._fails(seed):
+                return seed
+
+    def _fails(self, seed: Scenario) -> bool:
+        outcome = self._checked.play(seed)
+        return outcome is not None and bool(outcome.run.findings)
 
     def _check(self, seeds: Iterable[Scenario]) -> bool:
         """Record which scenarios hold and still detect their bugs. Return whether all do."""

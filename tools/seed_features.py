@@ -6,6 +6,7 @@ a request, or if it enqueued a key or set a retry that led to a write.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from enum import IntEnum, auto
 from functools import cache
@@ -44,6 +45,8 @@ class Sort(IntEnum):
     PINNED = auto()
     KILLS = auto()  # it is the best seed that detects a mutant
     VARIATION = auto()  # a written variation or patch, in whichever subject
+    HELPER = auto()  # a condition of a shared helper, and the component that evaluated it
+    TWO_STEP = auto()  # a reaction in a two-step branch, and its pattern
 
 
 WEIGHTS = {
@@ -57,10 +60,12 @@ WEIGHTS = {
     Sort.ANY_SUBJECT: (0.08,),
     Sort.SINGLE: (0.02,),
     Sort.MULTIPLE: (0.001,),
-    Sort.WRITTEN: (1.2,),
+    Sort.WRITTEN: (1.5,),
     Sort.PINNED: (50,),
     Sort.KILLS: (4,),
     Sort.VARIATION: (0.7, 0.25, 0.1),
+    Sort.HELPER: (0.5, 0.2),
+    Sort.TWO_STEP: (0.3,),
 }
 """The value of reaching a feature for the first time, the second time, and so on."""
 
@@ -106,7 +111,11 @@ class _Cause(NamedTuple):
 
 
 class Recorder:
-    """Collects features from the runs of a checker that has its :meth:`invariant`."""
+    """Collects features from the runs of a checker that has its :meth:`invariant`.
+
+    ``story`` counts what happened: the requests of the control plane with their times and results,
+    and the phases that kubelets reported. ``last`` has the features that were taken last.
+    """
 
     def __init__(self, probes: Probes) -> None:
         self._probes, goals = probes, probes.goals
@@ -115,6 +124,9 @@ class Recorder:
             feature(Sort.CONDITION if n in self._deciding else Sort.SUPPORT, goal.key)
             for n, goal in enumerate(goals)
         ]
+        self._helpers = {n for n, goal in enumerate(goals) if goal.file.startswith("model/api/")}
+        self.story: Counter[tuple[Any, ...]] = Counter()
+        self.last: set[int] = set()
         self._reached: set[int] = set()
         self._found: set[int] = set()
         self._state: ControlPlane | None = None
@@ -125,7 +137,7 @@ class Recorder:
         """Return the features since the last call."""
         found = self._found | {self.conditions[n] for n in self._probes.take()}
         found.update(map(self.conditions.__getitem__, self._reached))
-        self._found, self._reached = set(), set()
+        self._found, self._reached, self.last = set(), set(), found
         return found
 
     def invariant(self) -> Invariant:
@@ -135,16 +147,33 @@ class Recorder:
         @ghost("kube", start=lambda plane: FrozenMap(), sees=observations)
         def causes_of_work(causes: Any, before: Any, seen: Any, after: Any) -> Any:
             """The cause of each queued key, and of each process's present reconcile."""
-            return causes if seen.process == KUBECTL else self._see(causes, before, seen, after)
+            if isinstance(seen, Answered):
+                self._tell(seen, after)
+            return self._see(causes, before, seen, after)
 
         holds = Invariant("recorder", "kube", Kind.ALWAYS, "", lambda plane, causes: (), "")
         return attrs.evolve(holds, ghosts=(causes_of_work,))
 
+    def _tell(self, seen: Any, after: ControlPlane) -> None:
+        site, obj = _site(seen.request), getattr(seen.request, "obj", None)
+        if site.endswith(":Lease"):
+            return
+        if not seen.process.startswith(KUBELET):
+            outcome = getattr(seen.request, "node_name", ""), seen.response.code
+            self.story[seen.process, site, after.clock, *outcome] += 1
+        elif obj and not (phase := phase_of(after, obj)).startswith("starting"):
+            self.story[seen.process, site, after.clock, phase] = 1
+
     def _see(self, causes: Any, before: ControlPlane, seen: Any, after: ControlPlane) -> Any:
         if after is not self._state:
             self._state, self._in_step, self._failure = after, self._probes.take(self._deciding), ()
-            self._reached |= self._in_step
-        name = seen.process
+            helpers, actor = self._probes.take(self._helpers), _actor(seen.process)
+            self._reached |= self._in_step | helpers
+            if isinstance(seen, Notified | ReconcileBegan) and self._in_step:
+                user = actor, isinstance(seen, Notified)
+                self._found.update(feature(Sort.HELPER, user, self.conditions[n]) for n in helpers)
+        if (name := seen.process) == KUBECTL:
+            return causes
         match seen:
             case Notified() if seen.events and name in before.processes:
                 return self._notified(causes, before, seen, after)
@@ -182,7 +211,7 @@ class Recorder:
         return causes
 
     def _credit(self, cause: _Cause, process: str, site: str) -> None:
-        actor = next((e for e in (KUBELET, "garbage-collector") if e in process), process)
+        actor = _actor(process)
         self._add(Sort.WAKES, cause.goals if cause.is_alone else ())
         for changed in cause.changed:
             self._found.add(feature(Sort.REACTION, actor, changed, site if cause.is_alone else ""))
@@ -192,6 +221,10 @@ class Recorder:
 
     def _add(self, sort: Sort, goals: Iterable[int]) -> None:
         self._found.update([self.conditions[n] | sort for n in goals])
+
+
+def _actor(process: str) -> str:
+    return next((each for each in (KUBELET, "garbage-collector") if each in process), process)
 
 
 def _site(request: Any) -> str:

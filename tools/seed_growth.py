@@ -7,37 +7,52 @@ from __future__ import annotations
 
 from array import array
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, repeat
 from random import Random
+from typing import Any
 
 from attrs import evolve
-from seed_features import SORT_MASK, Recorder, Sort, features_of
+from seed_features import SORT_MASK, Recorder, Sort, feature, features_of
 from seed_ranking import Entry, worth
 
 from wavetank.conditions.recording import Probes
 from wavetank.extensions import invariants_for
 from wavetank.generation.choices import Recipe, Scalar
 from wavetank.generation.clusters import Cluster, build_cluster
+from wavetank.generation.control_plane import IDLE
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.worlds.kube import KUBE
+from wavetank.real.trials import components_about
 from wavetank.runs.step_failures import small_steps_checked
 from wavetank.scenarios.combinations import VARIATION, is_feature, subject_of
 from wavetank.scenarios.search import Outcome, ScenarioSearch
 from wavetank.scenarios.seed_corpus import Branch, Scenario
 
-START_COST, BRANCH_COST = 25, 5
+START_COST, BRANCH_COST, CHOICE_COST = 25, 10, 3
 ACTION_COSTS = {"apply": 3, "patch_object": 3, "issue_request": 10}
-"""The cost, in small steps, of building a cluster, ending a branch, and the slowest actions."""
+"""The cost, in small steps, of a cluster, a branch, a variation or edit, and slow actions."""
 
-VARIATIONS_PER_ATTEMPT = (3, 2, 2, 1)
+VARIATIONS_PER_ATTEMPT = (2, 2, 1, 1)
 NEW_EDITS = ("edit3", "edit4", "edit5", "edit6", "edit6")
-FIRST_NEW_EDIT, BRANCHING_COST = 11, 550
+FIRST_NEW_EDIT, BRANCHING_COST = 11, 280
 """What is tried on each seed. New edits have numbers that no script uses."""
 
-MAX_LOSS, MAX_GROWTH = 0.25, 1.15
+TWO_STEPS, RARE = 5, 12
+"""The two-step branches tried on a seed, and how many seeds at most reach a rare condition."""
+
+MAX_LOSS, MAX_GROWTH = 0.25, 1.3
 """The value that variations may take from a seed, and the factor by which its cost may rise."""
+
+
+_ESSENTIAL = (Sort.CONDITION, Sort.REACTION, Sort.FAULT)
+_BEHAVIOUR = (*(each for each in Sort if each <= Sort.FAULT), Sort.HELPER)
+_SORTS_OF_PATTERN = {
+    "stagger": (Sort.REACTION, Sort.WAKES),
+    "obstacle": (Sort.REACTION, Sort.WAKES, Sort.IN_PHASE),
+}
+"""The features that count anew in a two-step branch. For other patterns, only reactions do."""
 
 
 class _RecordedSearch(ScenarioSearch):
@@ -63,8 +78,15 @@ class Grower:
     def measure(self, seed: Scenario) -> Entry | None:
         """Play a seed without its branches. Return None if it is rejected or fails."""
         self._probes.clear_caches()
+        self.recorder.story = Counter()
         before = small_steps_checked()
         return self._entry(seed, self._search.play(next(seed.expanded())), before)
+
+    def features_with_branches(self, seed: Scenario) -> Sequence[int]:
+        """Return the features of a seed and all its branches."""
+        self._probes.clear_caches()
+        outcomes = filter(None, map(self._search.play, seed.expanded()))
+        return array("q", set[int]().union(*map(features_of, outcomes)))
 
     def discover(self, parents: Iterable[Scenario]) -> Iterator[Entry | None]:
         """Search forever. For each scenario, yield it minimized if it reaches new conditions."""
@@ -99,30 +121,45 @@ class Grower:
         """
         if "session" in plain.seed.recipe:  # a fixed series of API requests
             return [plain], []
+        if (last := self.measure(plain.seed)) is None:
+            return [plain], []
         self.times.subtract(plain.features)
-        best, last, others = plain, None, []
-        cluster = build_cluster(plain.seed.recipe)
-        own = {each for each in plain.features if each & SORT_MASK <= Sort.FAULT}
-        edits = self._new_edits(cluster)
-        if edits and (last := self.measure(evolve(plain.seed, vary=edits))):
-            best = last if self._keeps(plain, own, last) else plain
-        edits = best.seed.vary
-        for count in (VARIATIONS_PER_ATTEMPT if varies else ()) if cluster.options else ():
-            vary = {**self._more_variations(cluster, best.seed.vary, count), **edits}
-            if last := self.measure(evolve(plain.seed, vary=vary)):
-                if self._keeps(plain, own, last):
+        best, story, others = last, self.recorder.story, []
+        cluster, original = build_cluster(plain.seed.recipe), last
+        attempts = VARIATIONS_PER_ATTEMPT if varies else ()
+        for count in (0, *attempts) if cluster.options else ():
+            vary = best.seed.vary
+            more = (
+                self._more_variations(cluster, vary, count)
+                if count
+                else _idle(plain.seed, cluster, story)
+            )
+            vary = {**vary, **more}
+            if vary != best.seed.vary and (last := self.measure(evolve(plain.seed, vary=vary))):
+                if self.keeps_purpose(original, story, last):
                     best = last
-                elif self._is_new(last):
-                    others.append(evolve(last, seed=next(last.seed.expanded())))
+                elif count and self._is_new(last):
+                    others.append(evolve(last, seed=last.seed.varied()))
+        if edits := self._new_edits(cluster):
+            last = self.measure(evolve(best.seed, vary={**best.seed.vary, **edits}))
+            if last and self.keeps_purpose(original, story, last := evolve(last, cost=best.cost)):
+                best = last
         trunk = best if best is last else self.measure(best.seed)
         self.times.update(best.features)
-        return [trunk, *self._branches(trunk)] if trunk else [plain], others
+        if trunk is None:
+            return [plain], others
+        return [trunk, *self._two_steps(trunk), *self._branches(trunk)], others
 
-    def _keeps(self, plain: Entry, own: set[int], varied: Entry) -> bool:
-        lost = own.difference(varied.features)
-        reacts_alike = not any(each & SORT_MASK in (Sort.REACTION, Sort.FAULT) for each in lost)
+    def keeps_purpose(self, plain: Entry, story: Counter[Any], varied: Entry) -> bool:
+        """Return whether the seed measured last has the story and rare conditions of a plain one.
+
+        That other seeds reach such a condition is no excuse: it may have no consequence in them.
+        """
+        lost = {e for e in {*plain.features} - {*varied.features} if e & SORT_MASK in _BEHAVIOUR}
+        if any(e & SORT_MASK in _ESSENTIAL and self.times[e] <= RARE for e in lost):
+            return False
         is_cheap = varied.cost <= plain.cost * MAX_GROWTH
-        return reacts_alike and is_cheap and worth(lost, self.times) <= MAX_LOSS
+        return story <= self.recorder.story and is_cheap and worth(lost, self.times) <= MAX_LOSS
 
     def _is_new(self, entry: Entry) -> bool:
         new = [each for each in entry.features if each not in self.times]
@@ -164,19 +201,40 @@ class Grower:
 
     def _branches(self, trunk: Entry) -> Iterator[Entry]:
         """Try branches of the trunk, which was played last, and yield those worth their cost."""
-        edits = [(f"edit {e[4:]}", "settle") for e in trunk.seed.vary if not is_feature(e)]
+        edits = [(f"edit {e[4:]}", "settle") for e in trunk.seed.vary if e.startswith("edit")]
         until = small_steps_checked() + BRANCHING_COST
         for commands in chain(edits, repeat(())):
-            before, until = small_steps_checked(), until - 2 * BRANCH_COST
+            before, until = small_steps_checked(), until - BRANCH_COST
             if before >= until:
                 return
             at, outcome = self._search.new_branch(*commands)
             branch = at, outcome.scenario.script[at:]
             if entry := self._entry(trunk.seed, outcome, before, branch):
-                added = array("q", set(entry.features).difference(trunk.features))
-                if worth(added, self.times) > self.price * entry.cost:
-                    self.times.update(added)
-                    yield evolve(entry, features=added)
+                yield from self._if_worthwhile(trunk, entry)
+
+    def _two_steps(self, trunk: Entry) -> Iterator[Entry]:
+        """Do the same with its two-step branches, of the patterns tried least in the subject."""
+        candidates, subject = self._search.two_steps(), subject_of(trunk.seed.recipe)
+        self._random.shuffle(candidates)
+        for _ in range(min(TWO_STEPS, len(candidates))):
+            candidates.sort(key=lambda each: self._tried[subject, each.pattern])
+            pattern, at, commands = candidates.pop(0)
+            self._tried[subject, pattern] += 1
+            before = small_steps_checked()
+            outcome = self._search.play_branch(at, commands)
+            if entry := self._entry(trunk.seed, outcome, before, (at, commands)):
+                sorts = _SORTS_OF_PATTERN.get(pattern, (Sort.REACTION,))
+                reactions = (each for each in self.recorder.last if each & SORT_MASK in sorts)
+                more = [feature(Sort.TWO_STEP, pattern, each) for each in reactions]
+                yield from self._if_worthwhile(
+                    trunk, evolve(entry, features=[*entry.features, *more])
+                )
+
+    def _if_worthwhile(self, trunk: Entry, branch: Entry) -> Iterator[Entry]:
+        added = array("q", set(branch.features).difference(trunk.features))
+        if worth(added, self.times) > self.price * branch.cost:
+            self.times.update(added)
+            yield evolve(branch, features=added)
 
     def _entry(
         self, seed: Scenario, outcome: Outcome | None, before: int, branch: Branch | None = None
@@ -188,8 +246,21 @@ class Grower:
             return None
         actions = outcome.run.actions[outcome.run.inherited :]
         cost = small_steps_checked() - before + sum(ACTION_COSTS.get(e.kind(), 0) for e in actions)
-        cost += BRANCH_COST if branch else START_COST
+        choices = (
+            v for k, v in outcome.scenario.recipe.items() if k.startswith((VARIATION, "edit"))
+        )
+        building = START_COST + CHOICE_COST * sum(str(each).count("+") + 1 for each in choices)
+        cost += BRANCH_COST if branch else building
         return Entry(seed, array("q", features_of(outcome)), cost, len(actions), branch)
+
+
+def _idle(seed: Scenario, cluster: Cluster, story: Counter[Any]) -> Recipe:
+    """Return the choice that stops the controllers that send nothing and are not the topic."""
+    needed = " ".join((*(each[0] for each in story), *components_about(seed), *seed.script))
+    idle = [each for each in cluster.config.controllers if each not in needed]
+    if any(each.startswith(("delete_with", "delete_object")) for each in seed.script):
+        idle = [each for each in idle if "garbage" not in each]
+    return {IDLE: "+".join(idle)} if 0 < len(idle) < len(cluster.config.controllers) else {}
 
 
 def without_unused_edits(vary: Recipe, branches: Iterable[Entry]) -> Recipe:
@@ -200,7 +271,7 @@ def without_unused_edits(vary: Recipe, branches: Iterable[Entry]) -> Recipe:
         numbered = "patch_object @" if str(vary[name]).startswith("patch.") else "apply @"
         return any(e == f"edit {name[4:]}" or e.startswith((numbered, "walk")) for e in commands)
 
-    return {name: value for name, value in vary.items() if is_feature(name) or is_needed(name)}
+    return {name: value for name, value in vary.items() if name[:4] != "edit" or is_needed(name)}
 
 
 def _part(names: list[str], number: int) -> list[str]:

@@ -42,9 +42,12 @@ def times_reached(entries: Iterable[Entry]) -> Counter[int]:
     return Counter(chain.from_iterable(each.features for each in entries))
 
 
-def rank(entries: Sequence[Entry]) -> Iterator[tuple[Entry, float]]:
-    """Yield each entry and its value per cost, the best first. A branch comes after its trunk."""
-    everywhere, times = times_reached(entries), Counter[int]()
+def rank(entries: Sequence[Entry], given: Iterable[int] = ()) -> Iterator[tuple[Entry, float]]:
+    """Yield each entry and its value per cost, the best first. A branch comes after its trunk.
+
+    Each of the ``given`` features counts as reached once.
+    """
+    everywhere, times = times_reached(entries), Counter(set(given))
     rare = [[e for e in entry.features if everywhere[e] <= COMMON] for entry in entries]
     branches: dict[Scenario, list[int]] = {}
     heap = []

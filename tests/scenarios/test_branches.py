@@ -59,7 +59,7 @@ def test_a_rebuild_does_not_change_a_seeds_id():
 @pytest.mark.parametrize(("ends_with_seeds", "played"), [(True, 1), (False, 0)])
 def test_a_seed_counts_once_all_its_branches_are_played(monkeypatch, ends_with_seeds, played):
     monkeypatch.setattr(scenario_runs, "seed_tiers", lambda: ((SEED,), ()))
-    monkeypatch.setattr(scenario_runs, "seed_slices", lambda: ((), (SEED,)))
+    monkeypatch.setattr(scenario_runs, "seed_slices", lambda hunt_seed: ((), (SEED,)))
     words = {"world": "kube", "budget": "1", "seed": 0}
     result = HuntTask(1, words, (), 1, ends_with_seeds=ends_with_seeds).run(print).result
     assert result.episodes == (3 if ends_with_seeds else 1)

@@ -14,7 +14,7 @@ from wavetank.hunts.scenario_runs import seed_slices
 from wavetank.invariants.checker import Checker
 from wavetank.model.worlds.kube import KUBE
 from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.scenarios.seed_corpus import Scenario, seed_tiers, shipped_seeds
 
 CHECKER = Checker.of(KUBE, invariants_for(KUBE, ""))
 
@@ -41,7 +41,11 @@ def test_a_search_ends_if_no_cluster_meets_the_settings():
 
 
 def test_the_tasks_of_a_parallel_hunt_share_out_all_seeds():
-    assert tuple(seed for part in seed_slices() for seed in part) == shipped_seeds()
+    one, other = (tuple(seed for part in seed_slices(n) for seed in part) for n in (1, 2))
+    first = len(seed_tiers()[0])
+    assert sorted(one, key=id) == sorted(shipped_seeds(), key=id)
+    assert one[:first] == other[:first] == seed_tiers()[0]
+    assert set(one[: first + 50]) != set(other[: first + 50])
 
 
 @pytest.mark.slow

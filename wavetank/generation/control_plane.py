@@ -10,6 +10,9 @@ from wavetank.model.frozen_map import FrozenMap
 
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
+IDLE = "plane.idle"
+"""A choice that only a recipe makes: the controllers that do not run, joined by ``+``."""
+
 _OPTIONAL_BEHAVIOUR = {
     "PodDisruptionBudget": BUDGET_CONDITIONS,
     "CronJob": CRON_JOB_LOOKUP,
@@ -28,6 +31,8 @@ def add_control_plane(choices: Choices, draft: Draft) -> None:
         "apply_with": choices.pick("applyWith", "update", "update", "merge", "strategic", "apply"),
     }
     draft.settings = settings | draft.settings
+    if IDLE in choices.given:
+        draft.settings["disabled_controllers"] = tuple(choices.pick("idle", "").split("+"))
     kinds = {each["kind"] for each in draft.objects}
     for kind, flag in _OPTIONAL_BEHAVIOUR.items():
         if kind in kinds and choices.flag(flag, 3):

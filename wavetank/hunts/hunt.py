@@ -14,7 +14,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
-from functools import partial
+from functools import lru_cache, partial
 from itertools import chain
 from math import inf
 from random import Random
@@ -36,6 +36,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.model.keyword_aliases import keyword_aliases, renamed_fields
+from wavetank.model.same import Same
 from wavetank.model.values import frozen
 from wavetank.model.world import Model
 from wavetank.proofs.refinement import Tally, is_refinement, take_tally, tally_run
@@ -272,7 +273,18 @@ def hunt(
             from wavetank.hunts.scenario_runs import ScenarioRuns
 
             search.scenarios = ScenarioRuns(options.scenarios, stack, search.probes)
-        return search.go(config, Checker.of(model, invariants), findings_max, samples)
+            checker = _shared_checker(Same(model), tuple(map(Same, invariants)))
+        else:
+            checker = Checker.of(model, invariants)
+        return search.go(config, checker, findings_max, samples)
+
+
+@lru_cache(1)
+def _shared_checker(
+    model: Same[Model[Any]], invariants: tuple[Same[Invariant], ...]
+) -> Checker[Any]:
+    """Return one checker for successive short tasks, because its index grows with use."""
+    return Checker.of(model.it, [each.it for each in invariants])
 
 
 class _Hunt:
@@ -410,7 +422,7 @@ class _Hunt:
                 before = self.steps
                 yield next(walk_runs)
                 owed -= max(self.steps - before, 1)
-        if not plan.ends_with_seeds:
+        if self.budget.steps is not None or not plan.has_slice:
             yield from walk_runs
 
     def _timelines(

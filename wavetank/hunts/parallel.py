@@ -69,6 +69,7 @@ class HuntTask:
     - ``until``: the hunt's deadline, in seconds since the epoch.
     - ``scenarios``: what the scenarios of earlier rounds covered.
     - ``ends_with_seeds``: it plays its share of the seeds, however many steps they take.
+    - ``hunt_seed``: the random seed of the whole hunt.
     """
 
     number: int
@@ -80,6 +81,7 @@ class HuntTask:
     until: float | None = None
     scenarios: ScenarioCoverage | None = None
     ends_with_seeds: bool = False
+    hunt_seed: int = 0
 
     def run(self, on_progress: Callable[[HuntProgress], None]) -> TaskResult:
         """Run the task in the current process."""
@@ -174,11 +176,11 @@ def _run_request(
     budget, seed = Budget.parse(task.words["budget"]), task.words["seed"]
     order = evolve(order, budget=budget, seed=seed, but=task.but, corpus=task.ways)
     if order.scenarios is not None:
-        plan = evolve(order.scenarios, part=task.number)
+        plan = evolve(order.scenarios, part=task.number, hunt_seed=task.hunt_seed)
         if task.scenarios is not None:
             plan = evolve(plan, covered=task.scenarios.combinations)
         if task.ends_with_seeds and plan.has_slice and order.swarm and order.driver == WALK:
-            order, plan = evolve(order, budget=Budget()), evolve(plan, ends_with_seeds=True)
+            order = evolve(order, budget=Budget())
         order = evolve(order, scenarios=plan)
     if task.until is not None:
         order = evolve(
@@ -203,7 +205,13 @@ def plan_round(whole: ParallelHunt, first: int, but: tuple[str, ...]) -> Iterato
         seed = Random(f"{seed}/{number}").getrandbits(32) if number else seed
         words = {**whole.words, "seed": seed, "budget": str(size)}
         yield HuntTask(
-            number, words, whole.extensions, whole.findings_max, but, ends_with_seeds=steps is None
+            number,
+            words,
+            whole.extensions,
+            whole.findings_max,
+            but,
+            ends_with_seeds=steps is None,
+            hunt_seed=whole.order.seed,
         )
 
 
@@ -214,7 +222,8 @@ def _task_steps(order: HuntRequest, number: int) -> int:
     from wavetank.hunts.scenario_runs import slice_budget
 
     opening = 0 if number else 2 * OPENING_WALK_STEPS
-    return opening + (slice_budget(order.scenarios, number) or MAX_TASK_STEPS)
+    plan = evolve(order.scenarios, hunt_seed=order.seed)
+    return opening + (slice_budget(plan, number) or MAX_TASK_STEPS)
 
 
 @frozen

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
-from functools import cache
+from functools import lru_cache
 from random import Random
 from typing import Any
 
@@ -37,8 +37,9 @@ class ScenarioPlan:
     - ``adapt``: applies the user's settings to a generated configuration; None skips it.
     - ``walk_share``: the fraction of steps that go to random walks instead.
     - ``part``: the number of this task in a parallel hunt, which selects its share of the seeds.
+      Without a limit on its steps, it ends after them.
     - ``postpones_walks``: no walks come between the seeds of the first tier.
-    - ``ends_with_seeds``: a task that has seeds ends after them, instead of after some steps.
+    - ``hunt_seed``: the random seed of the whole hunt, which orders the extended seeds.
     - ``covered``: the combinations that earlier tasks have covered.
     - ``on_violation``: called with each scenario that violates an invariant.
     """
@@ -47,22 +48,23 @@ class ScenarioPlan:
     walk_share: float
     part: int | None = None
     postpones_walks: bool = False
-    ends_with_seeds: bool = False
+    hunt_seed: int = 0
     covered: frozenset[Combination] = frozenset()
     on_violation: Callable[[Outcome], None] | None = None
 
     @property
     def has_slice(self) -> bool:
         """Whether this is a task that plays a share of the seeds."""
-        return self.part is not None and self.part < len(seed_slices())
+        return self.part is not None and self.part < len(seed_slices(self.hunt_seed))
 
 
-@cache
-def seed_slices() -> tuple[tuple[Scenario, ...], ...]:
+@lru_cache(4)
+def seed_slices(hunt_seed: int = 0) -> tuple[tuple[Scenario, ...], ...]:
     """Return the shipped seeds, divided among the first tasks of a parallel hunt."""
     slices: dict[int, list[Scenario]] = {}
     steps = 0
-    for seed in shipped_seeds():
+    first = seed_tiers()[0]
+    for seed in (*first, *shuffled_seeds(Random(hunt_seed))[len(first) :]):
         slices.setdefault(steps // SLICE_STEPS, []).append(seed)
         steps += seed.steps
     return tuple(map(tuple, slices.values()))
@@ -70,9 +72,9 @@ def seed_slices() -> tuple[tuple[Scenario, ...], ...]:
 
 def slice_budget(plan: ScenarioPlan, part: int) -> int | None:
     """Return the steps that a task needs for its seeds, or None if no seeds are left for it."""
-    if part >= len(seed_slices()):
+    if part >= len(slices := seed_slices(plan.hunt_seed)):
         return None
-    steps = sum(seed.steps / (1 - _walk_share(plan, seed)) for seed in seed_slices()[part])
+    steps = sum(seed.steps / (1 - _walk_share(plan, seed)) for seed in slices[part])
     return round(steps * SLICE_MARGIN)
 
 
@@ -163,5 +165,5 @@ class ScenarioRuns:
 
     def _ordered_seeds(self, random: Random) -> Sequence[Scenario]:
         if (part := self._plan.part) is not None:
-            return seed_slices()[part] if part < len(seed_slices()) else ()
+            return seed_slices(self._plan.hunt_seed)[part] if self._plan.has_slice else ()
         return shuffled_seeds(random)

@@ -119,7 +119,7 @@ def subject_of(scenario: Scenario) -> str:
     return str(recipe.get("subject") or recipe.get("variant") or recipe.get("template") or "")
 
 
-def _components_about(scenario: Scenario) -> list[str]:
+def components_about(scenario: Scenario) -> list[str]:
     """Return the component of a scenario's subject, and any whose requests its script disturbs."""
     subject = subject_of(scenario)
     starts = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
@@ -134,7 +134,7 @@ def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
         present = replaceable_components(model, build_cluster(scenario.recipe).config)
     except ValueError:  # the API server rejects one of the objects
         return None
-    names = [name for name in _components_about(scenario) if name in present]
+    names = [name for name in components_about(scenario) if name in present]
     if not names and "subject" not in scenario.recipe:
         names = [name for name in present if name.endswith("-controller")][:1] or [*present[:1]]
     phase = 0.0 if scenario.on_the_second else PHASE
@@ -220,7 +220,7 @@ def seeds_by_subject(*components: str) -> tuple[Scenario, ...]:
         ranks[subject_of(seed)] += 1
         return ranks[subject_of(seed)]
 
-    chosen = (e for e in real_seeds() if not components or {*components} & {*_components_about(e)})
+    chosen = (e for e in real_seeds() if not components or {*components} & {*components_about(e)})
     plain = sorted(chosen, key=rank)
     return (*plain, *(each.varied() for each in plain if each.vary))
 

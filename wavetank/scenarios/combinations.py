@@ -14,6 +14,7 @@ from random import Random
 from typing import NamedTuple, TypeAlias
 
 from wavetank.generation.choices import Recipe, Scalar, Source, is_same
+from wavetank.generation.control_plane import IDLE
 from wavetank.generation.subjects import SIMPLEST
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import ControlPlane
@@ -75,7 +76,7 @@ def subject_of(recipe: Recipe) -> str:
 
 def is_feature(name: str) -> bool:
     """Return whether a choice describes the initial cluster."""
-    return name != "subject" and not name.removeprefix("edit").isdecimal()
+    return name not in ("subject", IDLE) and not name.removeprefix("edit").isdecimal()
 
 
 def value_combinations(subject: str, name: str, value: Scalar) -> list[Combination]:

@@ -7,7 +7,7 @@ shell patterns.
 - ``settle``: everything that is not held works until it is idle. No time passes.
 - ``work N``: the same, for at most N small steps.
 - ``wait N``: N times, ten seconds pass and the cluster settles.
-- ``jump N``: 10, 60 or 310 seconds pass at once, and the cluster settles.
+- ``jump N``: N seconds pass at once, and the cluster settles.
 - ``timer N``: N times, time advances to the next timer and the cluster settles.
 - ``hold PATTERN``: pause a process (``scheduler``), an informer (``job-controller/Pod``), an API
   server (``api-2``) or what containers do (``become_ready``, ``stop_container``,

@@ -28,10 +28,12 @@ from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.runs.run import Run
 from wavetank.scenarios.combinations import Covering, Disturbance, combinations_of
+from wavetank.scenarios.ending import end_run
 from wavetank.scenarios.phases import phases_in
 from wavetank.scenarios.phrases import PhraseWriter
 from wavetank.scenarios.player import STOP, Player
 from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.scenarios.two_steps import TwoStep, two_step_branches
 
 FEEDBACK_PACKAGES = tuple(
     f"wavetank.model.{name}"
@@ -89,15 +91,6 @@ class _Position:
     features: frozenset[Hashable]
 
 
-def _has_converged(run: Run[ControlPlane]) -> bool:
-    """Return whether all liveness invariants hold now. A user's must also be seen to last."""
-    statuses = run.checker.reached(run.world, run.readings)
-    return not any(
-        each.missing or (each.invariant.lasting and is_user_declared(each.invariant))
-        for each in statuses
-    )
-
-
 class ScenarioSearch:
     """Plays scenarios under one checker.
 
@@ -139,7 +132,7 @@ class ScenarioSearch:
         if trunk is not None and trunk is self._trunk:
             pairs = zip(trunk.script, scenario.script, strict=False)
             at = len(list(takewhile(lambda pair: pair[0] == pair[1], pairs)))
-            return self._branch(self._along_trunk[at], scenario.script[at:])
+            return self.play_branch(at, scenario.script[at:])
         start = self._start(build_cluster(scenario.recipe))
         if start is None:
             return None
@@ -152,6 +145,14 @@ class ScenarioSearch:
         Return the number of commands before the branch, and its outcome.
         """
         return self._new_branch(self._along_trunk, commands)
+
+    def two_steps(self) -> list[TwoStep]:
+        """Return the two-step branches of the last played scenario."""
+        return list(two_step_branches([each.player for each in self._along_trunk]))
+
+    def play_branch(self, at: int, commands: Sequence[str]) -> Outcome:
+        """Play commands after the first ``at`` of the last played scenario."""
+        return self._branch(self._along_trunk[at], commands)
 
     def offer(self, scenarios: Iterable[Scenario]) -> None:
         """Keep scenarios for mutation without playing them."""
@@ -241,10 +242,7 @@ class ScenarioSearch:
         inherited: int = 0,
         is_branch: bool = False,
     ) -> Outcome:
-        """From a position, play new phrases and then ``rest``, and run the recovery phase.
-
-        A branch skips that phase if it has already converged.
-        """
+        """From a position, play new phrases and then ``rest``, and end the run."""
         player = position.player.fork()
         if grow is not None:
             grow(PhraseWriter(player, self._random, self._tried, self.covering))
@@ -254,8 +252,8 @@ class ScenarioSearch:
         if script[-1:] != (STOP,):
             player.play("release")
             player.play("settle")
-            if not run.findings and not (is_branch and _has_converged(run)):
-                run.settle()
+            if not run.findings:
+                end_run(run, is_branch)
         run.inherit(inherited)
         features = position.features | self._features() | player.injected
         scenario = Scenario(player.cluster.recipe, script, len(run.actions))
@@ -320,6 +318,9 @@ class ScenarioSearch:
             yield outcome
         for _ in range(BRANCHES_PER_TURN):
             yield self._new_branch(positions)[1]
+        if two_steps := list(two_step_branches([each.player for each in positions])):
+            _, at, commands = random.choice(two_steps)
+            yield self._branch(positions[at], commands)
 
     def _mutate_script(
         self, positions: list[_Position], script: tuple[str, ...], counted: int

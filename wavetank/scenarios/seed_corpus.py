@@ -37,6 +37,9 @@ from wavetank.generation.choices import Recipe
 RANK_JITTER = 1.5
 """Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
 
+WRITTEN_SHARE = 0.5
+"""The seeds in ``seeds/written/`` are spread among this leading fraction of the ranked ones."""
+
 SEEDS_FOLDER = Path(__file__).with_name("seeds")
 
 SECOND_TIER = SEEDS_FOLDER / "extended.jsonl"
@@ -179,10 +182,10 @@ def seed_tiers() -> tuple[tuple[Scenario, ...], tuple[Scenario, ...]]:
     """Return the seeds that a default hunt has time for, and the others."""
     files = sorted({*SEEDS_FOLDER.glob("*.jsonl")} - {SECOND_TIER})
     first = tuple(seed for path in files for seed in read_scenarios(path))
-    written = (
-        e for path in sorted(SEEDS_FOLDER.glob("written/*.yaml")) for e in read_written(path)
-    )
-    return (*written, *first), tuple(read_scenarios(SECOND_TIER))
+    places = {seed: rank / len(first) for rank, seed in enumerate(first)}
+    for seeds in map(read_written, sorted(SEEDS_FOLDER.glob("written/*.yaml"))):
+        places |= {seed: WRITTEN_SHARE * rank / len(seeds) for rank, seed in enumerate(seeds, 1)}
+    return tuple(sorted(places, key=places.__getitem__)), tuple(read_scenarios(SECOND_TIER))
 
 
 @cache
@@ -205,8 +208,9 @@ def seed_with_id(name: str) -> Scenario:
 
 def shuffled_seeds(random: Random) -> list[Scenario]:
     """Return the shipped seeds tier by tier, in a random order that roughly follows their rank."""
-    shuffled = []
+    shuffled: list[Scenario] = []
     for tier in seed_tiers():
-        places = {seed: rank * random.uniform(1, RANK_JITTER) for rank, seed in enumerate(tier, 1)}
+        ranks = enumerate(tier, len(shuffled) // 2 + 1)
+        places = {seed: rank * random.uniform(1, RANK_JITTER) for rank, seed in ranks}
         shuffled += sorted(tier, key=places.__getitem__)
     return shuffled

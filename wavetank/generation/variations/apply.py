@@ -9,7 +9,9 @@ An initial object stays as it was if a variation would make it invalid. An edit 
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from zlib import crc32
 
 from wavetank.generation.choices import Choices
@@ -81,7 +83,7 @@ def vary(draft: Draft, group: str, name: str, on: str = "all", is_edit: bool = F
     ]
     for manifests, at, new in changes[TARGETS[on]]:
         is_duplicate = identity(new) in map(identity, manifests)
-        if not _is_usable(new, is_edit):
+        if not _is_usable(json.dumps(new), is_edit):
             continue
         if not variation.get("$copy"):
             manifests[at] = new
@@ -135,13 +137,14 @@ def _with_own_node_ports(new: Manifest) -> Manifest:
     return new
 
 
-def _is_usable(data: Manifest, is_edit: bool) -> bool:
-    """Return whether a manifest is valid, or is an edit that the simulated API server rejects.
+@lru_cache(2048)
+def _is_usable(text: str, is_edit: bool) -> bool:
+    """Return whether a JSON manifest is valid, or is an edit that the simulated API server rejects.
 
     That server validates less for simulated users than for real clients.
     """
     try:
-        obj = as_stored(to_object(data))
+        obj = as_stored(to_object(json.loads(text)))
     except Undecodable:
         return False
     if is_edit and any(causes_of_new(obj)):
