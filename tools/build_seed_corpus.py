@@ -11,9 +11,9 @@ write    Rank the seeds, and write both tiers.
 
 Results go to a journal at once, so the same command resumes an interrupted build. Delete it
 after changing the model. Processes with different --part share a journal and divide the work. A
-violation on the unmodified model is printed, and makes the exit code 1. A new seed or branch with one
-is left out. Nothing is written if a written or pinned seed would be lost, or a catalogued bug has
-no seed in the first tier. The files in seeds/written/ are measured, but never changed.
+violation on the unmodified model is printed, left out, and makes the exit code 1. Nothing is
+written if a written or pinned seed would be lost, or a catalogued bug has no seed in the first
+tier. The files in seeds/written/ are measured, but never changed.
 """
 
 from __future__ import annotations
