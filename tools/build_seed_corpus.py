@@ -51,7 +51,7 @@ from wavetank.scenarios.seed_corpus import (
     SEEDS_FOLDER,
     Scenario,
     format_scenarios,
-    shipped_seeds,
+    seed_tiers,
 )
 from wavetank.traces.trace_file import replace_file
 
@@ -70,6 +70,9 @@ PRICE_FACTOR = 1.1
 
 MAX_PIN_ATTEMPTS, MAX_MUTANT_ATTEMPTS = 100, 16
 """The most seeds that are played with one catalogued bug, and with one mutant."""
+
+MAX_GIVEN_ATTEMPTS = 3
+"""The seeds of ``seeds/written/`` that are tried first, since a hunt plays them anyway."""
 
 MAX_EARLY_SEEDS = 6
 """A mutant that so many of the best quarter of the seeds reach is taken to be detected."""
@@ -108,9 +111,10 @@ class Build:
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.options, self.journal, self.violations = options, Journal(options.journal), 0
-        self.given = {each.id: each for each in shipped_seeds() if each.name}
+        shipped = [seed for tier in seed_tiers() for seed in tier]
+        self.given = {each.id: each for each in shipped if each.name}
         self.seeds = {
-            e.id: evolve(e, vary={}, branches=()) for e in shipped_seeds() if e.id not in self.given
+            e.id: evolve(e, vary={}, branches=()) for e in shipped if e.id not in self.given
         }
         self.defects = {each.id: each for each in all_defects() if each.is_benchmark}
 
@@ -168,22 +172,26 @@ class Build:
             reaching = min(map(places.__getitem__, omitted), key=len)
             early = sum(place < len(ranked) // 4 for place in reaching)
             if early < min(len(reaching), MAX_EARLY_SEEDS) and mutant.id not in known:
-                work[mutant.id] = early, mutant, reaching[:MAX_MUTANT_ATTEMPTS]
+                work[mutant.id] = early, mutant, omitted, reaching[:MAX_MUTANT_ATTEMPTS]
         print(f"  {len(work):,} mutants", flush=True)
         for name in self._own(sorted(work, key=lambda each: work[each][0])):
-            _, mutant, reaching = work[name]
+            _, mutant, omitted, reaching = work[name]
+            seeds = *self._given_reaching(omitted), *(ranked[place].seed for place in reaching)
             try:
-                seed = self._detecting(mutant, (ranked[place].seed for place in reaching))
+                seed = self._detecting(mutant, seeds)
             except Exception as error:  # the mutant does not compile, or no cluster starts
                 seed = None
                 print(f"mutant {name} is skipped: {type(error).__name__}", flush=True)
             self.journal.put("mutate", name, seed and seed.id)
 
     def grow(self) -> None:
-        hosts, price = best_within(self._plain(), GROWN_FACTOR * self.options.cost)
+        hosts, price = best_within(
+            self._plain(), GROWN_FACTOR * self.options.cost, self._reached_anyway
+        )
         grown, by_seed = self.journal["grow"], {each.seed: each for each in hosts}
         with self._grower(len(grown)) as grower:
             grower.times = times_reached(e for h in hosts for e in grown.get(h.seed.id, [h]))
+            grower.times.update(self._reached_anyway)
             grower.price = price * PRICE_FACTOR
             for seed in self._own([each for each in by_seed if each.id not in grown]):
                 family, others = grower.grow(by_seed[seed], varies=not seed.is_pinned)
@@ -226,6 +234,19 @@ class Build:
     @cached_property
     def _bugs(self) -> dict[str, Defect]:
         return self.defects | {mutant.id: mutant for mutant, _ in omissions(self._goals)}
+
+    @cached_property
+    def _given_features(self) -> dict[Scenario, set[int]]:
+        return {self.given[k]: set(v) for k, v in self.journal["given"].items() if k in self.given}
+
+    @property
+    def _reached_anyway(self) -> set[int]:
+        return set[int]().union(*self._given_features.values())
+
+    def _given_reaching(self, features: Sequence[int]) -> list[Scenario]:
+        """Return the shortest seeds of ``seeds/written/`` that reach the rarest of the features."""
+        reaching = ([k for k, v in self._given_features.items() if e in v] for e in features)
+        return sorted(min(reaching, key=len), key=lambda each: each.steps)[:MAX_GIVEN_ATTEMPTS]
 
     @contextmanager
     def _grower(self, resumed_at: int = 0) -> Iterator[Grower]:
@@ -285,8 +306,7 @@ class Build:
         """Rank the seeds. The second tier has those that are written, or add a condition."""
         first: dict[Scenario, list[Entry]] = {}
         second: dict[Scenario, list[Entry]] = {}
-        measured = self.journal["given"]
-        given = {e for key in self.given for e in measured.get(key, ())}
+        given = self._reached_anyway
         reached, cost = set[int](), 0
         for entry, _ in rank(self._grown(), given):
             new = {e for e in set(entry.features) - reached if e & SORT_MASK <= Sort.SUPPORT}
@@ -316,8 +336,7 @@ class Build:
                 return seed
 
     def _fails(self, seed: Scenario) -> bool:
-        outcome = self._checked.play(seed)
-        return outcome is not None and bool(outcome.run.findings)
+        return any(each and each.run.findings for each in map(self._checked.play, seed.expanded()))
 
     def _check(self, seeds: Iterable[Scenario]) -> bool:
         """Record which scenarios hold and still detect their bugs. Return whether all do."""

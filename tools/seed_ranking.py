@@ -72,10 +72,12 @@ def rank(entries: Sequence[Entry], given: Iterable[int] = ()) -> Iterator[tuple[
             heapq.heappush(heap, priority(each))
 
 
-def best_within(entries: Sequence[Entry], budget: float) -> tuple[list[Entry], float]:
+def best_within(
+    entries: Sequence[Entry], budget: float, given: Iterable[int] = ()
+) -> tuple[list[Entry], float]:
     """Return the best entries for a total cost, and the value per cost of the next one."""
     chosen = []
-    for entry, rate in rank(entries):
+    for entry, rate in rank(entries, given):
         if (budget := budget - entry.cost) < 0:
             return chosen, rate
         chosen.append(entry)

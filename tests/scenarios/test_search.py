@@ -43,7 +43,7 @@ def test_a_search_ends_if_no_cluster_meets_the_settings():
 def test_the_tasks_of_a_parallel_hunt_share_out_all_seeds():
     one, other = (tuple(seed for part in seed_slices(n) for seed in part) for n in (1, 2))
     first = len(seed_tiers()[0])
-    assert sorted(one, key=id) == sorted(shipped_seeds(), key=id)
+    assert sorted(one, key=id) == sorted((*seed_tiers()[0], *seed_tiers()[1]), key=id)
     assert one[:first] == other[:first] == seed_tiers()[0]
     assert set(one[: first + 50]) != set(other[: first + 50])
 

@@ -25,7 +25,7 @@ def new_build(builder, monkeypatch, tmp_path):
     monkeypatch.setattr(builder, "SEEDS_FOLDER", tmp_path)
     monkeypatch.setattr(builder, "SECOND_TIER", tmp_path / "extended.jsonl")
     monkeypatch.setattr(builder, "all_defects", tuple)
-    monkeypatch.setattr(builder, "shipped_seeds", lambda: (SEED,))
+    monkeypatch.setattr(builder, "seed_tiers", lambda: ((SEED,), ()))
     words = ["--journal", str(tmp_path / "journal")]
     return lambda *more: builder.Build(builder.parse_options([*words, *more]))
 
