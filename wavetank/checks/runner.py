@@ -58,6 +58,7 @@ from wavetank.inventory.kinds import (
     describe_unchecked_input,
     list_skipped_workloads,
 )
+from wavetank.inventory.nodes import with_default_spreading
 from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.repository import Renderer
@@ -296,6 +297,7 @@ def check_manifests(
     if focus is not None:
         part = only(manifests, neighbourhoods_of(manifests).around(focus))
     config, made_up = build_kube_config(part)
+    config = with_default_spreading(config, part)
     config, limit = options.conditions.of(with_short_jobs(config)), options.limit
     restrictions = options.conditions.restrictions
     # Reject unknown names before any time is spent.

@@ -22,7 +22,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import format_amount
 from wavetank.model.api.selectors import NodeSelectorTerm, matches, node_affinity_matches
-from wavetank.model.cluster.config import GIB, example_node
+from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 
@@ -244,6 +244,18 @@ def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     return (
         f"no Nodes in the manifests: generated {len(nodes)} nodes, n1 to {last} (each {size}){more}"
     )
+
+
+def with_default_spreading(config: KubeConfig, manifests: Manifests) -> KubeConfig:
+    """Let the scheduler spread each workload's pods over generated nodes, as kube-scheduler does.
+
+    Otherwise their order and the other workloads would decide whether they share a node.
+    """
+    workloads = all_pod_sources(manifests)
+    may_crowd = len(workloads) > 1 and any(each.replicas > 1 for each in workloads)
+    if config.schedulers or manifests.of_kind("Node") or not may_crowd:
+        return config
+    return evolve(config, schedulers=(SchedulerConfig(),))
 
 
 def build_scheduler_configs(manifests: Manifests) -> tuple[SchedulerConfig, ...]:

@@ -31,9 +31,9 @@ _CONFIG_ONLY_GROUPS = (
 """API groups whose kinds only hold configuration."""
 
 _CONFIG_ONLY_NAME = re.compile(
-    r"(Monitor|Probe|Rules?|Secret|Route|Policy|Params|Parameters|Class|Config|Configuration"
+    r"(Monitor|Probe|Rules?|Secret|Route|Policy|Params|Parameters|Class|Configuration"
     r"|Template|Binding|Grant|Issuer|Certificate|Dashboard|Constraints|Profile|Middleware"
-    r"|VerticalPodAutoscaler)$"
+    r"|(?<!^Deployment)Config|VerticalPodAutoscaler)$"
 )
 """The endings of kinds that, by convention, only hold configuration."""
 

@@ -4,8 +4,9 @@ import pytest
 
 from tests.checks.small_inputs import claim, container, job, mounting, obj, service, workload
 from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading, with_metadata
-from tests.manifests.repository.layouts import OWN_SOURCE, URL, custom, read
+from tests.manifests.repository.layouts import OWN_SOURCE, URL, custom, read, write
 from tests.manifests.repository.test_surroundings import ON_NAS, as_files, verdicts
+from wavetank.checks.runner import check
 
 ROLE, BINDING = MAY_CREATE
 SERVER = workload(container(ports=[{"containerPort": 80}]))
@@ -63,11 +64,17 @@ def routed_by(name):
 
 def isolated(image):
     policy = obj("NetworkPolicy", "deny", spec={"podSelector": {}}) | NETWORKING
-    return [workload(container(image)), service(), policy]
+    objects = workload(container(image)), service(), policy
+    return [with_metadata(each, namespace="shop") for each in objects]
 
 
 def targeting(name):
     return [SERVER, service(ports=[{"port": 80, "targetPort": name}])]
+
+
+def served_by(kind):
+    other = workload(name="db") | {"apiVersion": "apps.openshift.io/v1", "kind": kind}
+    return [SERVER, service(), service("db", {"app": "webs"}), other]
 
 
 def beside(name):
@@ -80,6 +87,7 @@ def beside(name):
     [
         ("service-selects-wrong-pods", suspended, False, True),
         ("service-selects-no-pods", relabelled, "get", "patch"),
+        ("service-selects-no-pods", served_by, "BuildConfig", "DeploymentConfig"),
         ("heap-exceeds-memory-limit", sharing_heap, "JVM_OPTS", "JAVA_OPTS"),
         ("rollout-blocked-by-volume", on_nodes, "worker", "zigbee"),
         ("ingress-backend-missing", routed_by, "traefik", "nginx"),
@@ -143,3 +151,11 @@ def test_flux_ignores_sync_waves(kustomize):
     assert reported([CONFIGURED, late], DEPLOYED) == ["install-waits-for-hook"]
     flux = {"app.yaml": custom("Kustomization", f"path: web, {OWN_SOURCE}")}
     assert not reported([CONFIGURED, late], flux)
+
+
+@pytest.mark.slow
+def test_replicas_are_spread_although_one_generated_node_is_emptier():
+    large = workload(container(cpu="600m"), name="large", replicas=2)
+    write(as_files({"a.yaml": [large, workload(container(cpu="10m"), replicas=2), service()]}))
+    checked = check(["a.yaml"], budget="1", all_traces=False)
+    assert not checked.warnings and checked.days.is_at_rest

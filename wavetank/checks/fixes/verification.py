@@ -120,6 +120,7 @@ def _repeat_experiment(
 def _recurs(finding: ManifestFinding, manifests: Manifests, whole: KubeConfig) -> bool:
     """Return whether the finding's type of operation fails for its object, on the same nodes."""
     config = evolve(with_short_jobs(build_kube_config(manifests)[0]), nodes=whole.nodes)
+    config = evolve(config, schedulers=whole.schedulers)
     if is_large(config):
         return False
     found: Iterator[ManifestFinding]

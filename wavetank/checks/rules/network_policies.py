@@ -33,6 +33,7 @@ from wavetank.inventory.calls import Call, all_calls, calls_in_secrets, template
 from wavetank.inventory.container_settings import is_database
 from wavetank.inventory.workloads import Workload, all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.releases import releases_of
 from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
@@ -434,7 +435,11 @@ def _report(
         (request_service(service, port),),
         Reason.DENIED,
     )
-    is_closed_database = weight is Severity.WRONG and is_database(target.spec.containers[0])
+    is_closed_database = (
+        weight is Severity.WRONG
+        and is_database(target.spec.containers[0])
+        and not releases_of(manifests).is_floating(service)
+    )
     subject = f"Service {key_of(service)} port {port.port}"
     finding = ManifestFinding(
         UNREACHABLE,

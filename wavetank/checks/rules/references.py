@@ -258,12 +258,15 @@ def describe_labels(workload: Workload) -> str:
 def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
     services = {key_of(each): each for each in manifests.of_kind("Service")}
     for ingress in manifests.of_kind("Ingress"):
-        space = ingress.metadata.namespace
+        space, absent = ingress.metadata.namespace, set()
         for name, port in dict.fromkeys(_backends(ingress.spec.rest)):
             service = services.get(f"{space}/{name}")
             if port == "use-annotation" or (service and service.spec.type == "ExternalName"):
                 continue  # the Ingress controller resolves these
+            if name in absent:
+                continue
             if service is None:
+                absent.add(name)
                 why, weight = "which is not in the manifests", Severity.WARNING
             elif all(port not in (each.port, each.name) for each in service.spec.ports):
                 why, weight = f"which has no port {port}", Severity.WRONG

@@ -209,14 +209,16 @@ def _check_full_unavailability(
     serving = _exclusive_services(manifests, workload)
     if serving:
         unavailable = workload.template_of.spec.strategy.max_unavailable
+        is_allowed = Strategy.of(workload.replicas, 1, unavailable).max_unavailable
+        setting = f"maxUnavailable {unavailable} of" if is_allowed else "maxSurge 0 with"
         yield ManifestFinding(
             ROLLOUT_OUTAGE,
             (
-                f"{workload.title}: maxUnavailable {unavailable} of "
+                f"{workload.title}: {setting} "
                 f"{format_count(workload.replicas, 'replica')} allows all pods to stop before a "
                 f"new one is ready, so Service {serving[0].metadata.name} has no ready endpoints",
             ),
-            "set maxUnavailable below the number of replicas",
+            "set maxUnavailable below the number of replicas" if is_allowed else "set maxSurge: 1",
             Severity.WRONG if workload.replicas > 1 else Severity.WARNING,
             mentions=(workload.kind_and_key,),
             about=kind_and_key_of(serving[0]),

@@ -184,8 +184,14 @@ class Environment:
             if len(value) > _MAX_CRON_JOB_NAME and value.startswith(f"{chart}-{chart}"):
                 yield "it fits with a shorter release name; set fullnameOverride with --values"
             return
+        if is_incomplete and path.startswith("subjects") and path.endswith(".namespace"):
+            yield "add the namespace, or --exclude it if that is set at installation"
         if document.place.release:
-            if is_incomplete and (_is_fragment(document) or path.endswith("].namespace")):
+            lacks_volume = re.search(r"volumeMounts\[\d+]\.name$", path)
+            is_base = re.search(r"[ /]bases?(/|$)", owner.name)
+            if (is_incomplete and _is_fragment(document)) or (
+                is_base and (is_incomplete or lacks_volume)
+            ):
                 yield "correct it, or --exclude it if it is a base that an overlay completes"
             return
         if invalid.defect is Defect.CONFLICT:

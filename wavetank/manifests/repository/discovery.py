@@ -417,7 +417,8 @@ class _Survey:
         seen: set[object] = set()
         repeats = 0
         for path in files:
-            own = {d.key for d in read_file(self.space, path).documents if d.kind in WORKLOAD_KINDS}
+            documents = read_file(self.space, path).documents
+            own = {each.key for each in documents if each.kind in (*WORKLOAD_KINDS, "Pod")}
             repeats = len(own & seen) + repeats * self.is_project
             if repeats > 1:
                 return True
