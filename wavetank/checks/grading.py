@@ -20,7 +20,7 @@ from wavetank.inventory.counterparts import (
     is_own_part,
     namesakes_of,
 )
-from wavetank.inventory.suppliers import find_declaration, find_supplier
+from wavetank.inventory.suppliers import find_declaration, find_supplier, find_unread_part
 from wavetank.inventory.workloads import kind_and_key_of, split_title
 from wavetank.manifests import Manifests
 from wavetank.manifests.read import Extent
@@ -92,7 +92,9 @@ def _with_origin(finding: ManifestFinding, manifests: Manifests) -> ManifestFind
     wanted = manifests, finding.missing, finding.about
     if finding.meant:
         is_new = manifests.extent is Extent.CHANGE
-        return finding if is_new else evolve(finding, supplier=find_declaration(*wanted))
+        if is_new:
+            return finding
+        return evolve(finding, supplier=find_declaration(*wanted) or find_unread_part(*wanted))
     if file := find_unlisted_file(*wanted):
         return evolve(
             finding,

@@ -96,6 +96,14 @@ def find_declaration(manifests: Manifests, title: str, user: str) -> str:
     return next((each.title for each in named if each.may_supply(kind, namespace, name)), "")
 
 
+def find_unread_part(manifests: Manifests, title: str, user: str) -> str:
+    """Return the user's own release if a part was not read, such as a plugin that adds Secrets."""
+    (kind, namespace, name), own = split_title(title), releases_of(manifests).of(user)
+    parts = (each for each in manifests.unread if each.title == own or each.kinds)
+    found = next((each.title for each in parts if each.may_supply(kind, namespace, name)), "")
+    return found if name and found and find_supplier(manifests, title, user) else ""
+
+
 def _selected_elsewhere(manifests: Manifests, user: str) -> Iterator[str]:
     kind, namespace, _ = split_title(user)
     invalid = {each.title for each in manifests.unread}

@@ -159,3 +159,19 @@ def test_replicas_are_spread_although_one_generated_node_is_emptier():
     write(as_files({"a.yaml": [large, workload(container(cpu="10m"), replicas=2), service()]}))
     checked = check(["a.yaml"], budget="1", all_traces=False)
     assert not checked.warnings and checked.days.is_at_rest
+
+
+def test_a_deployed_node_without_a_status_is_no_capacity():
+    objects = [workload(container(cpu="1")), obj("Node", "a")]
+    assert not verdicts(DEPLOYED | {"web/a.yaml": objects})
+
+
+@pytest.mark.slow
+def test_a_plugin_may_add_a_secret_with_a_similar_name(kustomize):
+    objects = [workload(reading("shop-login")), with_metadata(SECRET, name="shop-login-tls")]
+    assert reported(objects, DEPLOYED) == ["missing-dependency"]
+    files = {
+        "web/kustomization.yaml": "{resources: [a.yaml], generators: [b.yaml]}",
+        "web/b.yaml": "{apiVersion: viaduct.ai/v1, kind: ksops}",
+    }
+    assert not reported(objects, files)

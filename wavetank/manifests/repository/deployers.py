@@ -106,8 +106,12 @@ def _with_objects_to_check(space: Workspace, release: Release) -> Release:
     for each in release.documents:
         if is_deployer(each):
             continue
-        if space.excludes_title(each.title) or space.excludes(each.place.file):
-            found = Unread(each.title, "it is excluded", each.place, "", each.namespace, True)
+        is_patch = release.owner and each.kind == "Node" and not each.get("status", {})
+        if is_patch or space.excludes_title(each.title) or space.excludes(each.place.file):
+            why = (
+                "it only labels or taints a node of unknown size" if is_patch else "it is excluded"
+            )
+            found = Unread(each.title, why, each.place, "", each.namespace, True)
             unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
         else:
             kept.append(each)

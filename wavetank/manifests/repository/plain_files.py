@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator
 
 from attrs import evolve
@@ -29,7 +30,7 @@ _API_VERSION = re.compile(r"""apiVersion["':= \t]+([\w.-]+/)?v\d""")
 _TEMPLATE = re.compile(r"\{\{|\{%|<%|%\{|^\s*\$\{", re.MULTILINE)
 _SUBSTITUTED = re.compile(
     r"[:-] +(@+[\w.-]+@|%[\w(%])|\[\[ ?\.|\$\[\[|^[ -]*(\$\w+|__\w+__|<[^<>]+>|[@%]+\w+[@%]+) *$"
-    r"|^ +(\.\.\.|\[\.\.\.])"
+    r"|^ +(\.\.\.|\[\.\.\.])|[{\[,].*\$\{"
 )
 """Matches a line that is no YAML until a script has filled it in, or that abridges an example."""
 _GIT_FILTERS = {
@@ -123,7 +124,11 @@ def _read_manifests(name: str, text: str) -> Release:
     if not _TYPE_FIELD.search(text):
         return Release(name)
     found = parse_text(name, text)
-    documents = tuple(each for each in found.documents if not _configures_tool(each))
+    distinct: dict[object, Document] = {}
+    counts = Counter(each.key for each in found.documents if each.get("metadata.name"))
+    for each in found.documents:  # kubectl applies an identical object twice without complaint
+        distinct.setdefault(each.text if counts[each.key] > 1 else each, each)
+    documents = tuple(each for each in distinct.values() if not _configures_tool(each))
     is_damaged = any(
         _TOP_TYPE_FIELD.search(text) or (each.defect is Defect.SYNTAX and _API_VERSION.search(text))
         for each in found.unread
