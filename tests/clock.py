@@ -5,6 +5,9 @@ import signal
 from wavetank.support import deadlines
 from wavetank.support.deadlines import Clock, Usage
 
+HANG_SECONDS = 300
+"""The timeout of a wait for an event. It only turns a hang into a failure."""
+
 
 class ManualClock(Clock):
     """Time passes only in the methods that say what the thread does meanwhile.

@@ -214,8 +214,7 @@ def _print_details(
         print_line(f"seen in one run, but in none of its repetitions: {each}")
     if result.undecided:
         why = why_unanswered(result.unanswered) or (
-            "the operator did not become idle in time; try a larger --patience or a less busy "
-            "machine"
+            "the operator did not become idle in time; try a larger --patience"
         )
         print_line(
             f"the final state of {format_count(result.undecided, 'run')} was not judged: {why}"

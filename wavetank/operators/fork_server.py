@@ -146,11 +146,11 @@ class ForkServer:
         with suppress(OSError, ValueError):
             os.kill(max(processes, key=lambda each: each != self._pid), signal.SIGUSR2)
         dump = ""
-        for _ in range(50):
+        for _ in range(round(UNRESPONSIVE_AFTER_S / _SAMPLE_S) if processes else 0):
             sleep(_SAMPLE_S)
-            if not (more := "\n".join(self.take_output())) and dump:
+            if sleeping_members(self._pid):  # it has printed its stacks
+                dump = "\n".join(self.take_output())
                 break
-            dump += more
         for file, line in re.findall(r'first\):\s+File "(.+?)", line (\d+)', dump):
             if not file.startswith(_SANDBOX):
                 short = file.rpartition(f"-packages{os.sep}")[2]

@@ -19,7 +19,7 @@ class Failed(Exception):
     pass
 
 
-def request(method, path, body=None, allow=(), timeout=30):
+def request(method, path, body=None, allow=(), timeout=300):
     """Return the first JSON value of the answer, or None for a status code in `allow`."""
     if SCHEME == "https":  # the server is always the simulator, on loopback
         connection = HTTPSConnection(

@@ -13,6 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.support.real_programs import program
 from wavetank.support.errors import BadInput
 
@@ -68,7 +69,7 @@ class Manager:
             talk.answer(ServerResponse(200 if path in DISCOVERY else 404, body))
 
     def settle(self):
-        deadline = time.monotonic() + 60
+        deadline = time.monotonic() + HANG_SECONDS
         while (timer := self.group.clock.next_timer()) is None or self.listener.poll(0):
             assert time.monotonic() < deadline
             self.listener.poll(0.001)
@@ -100,7 +101,7 @@ def manager(tmp_path, monkeypatch):
 
 
 def eventually(condition):
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + HANG_SECONDS
     while not condition():
         assert time.monotonic() < deadline
         time.sleep(0.01)

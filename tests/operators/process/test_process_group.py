@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
@@ -31,7 +32,7 @@ time.sleep(600)
 
 
 def eventually(condition):
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + HANG_SECONDS
     while not condition():
         assert time.monotonic() < deadline
         time.sleep(0.05)

@@ -82,8 +82,8 @@ def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys)
 
 @pytest.mark.slow
 def test_the_fixed_operator_raises_no_alarm(capsys):
-    """The patience must outlast its resync of one second, which restores a deleted child."""
-    options = [*BARE, "--patience", "3", "--runs", "4", "--no-save", "--format", "json"]
+    """It restores a deleted child when its watch times out: after 1 s, on the patience's clock."""
+    options = [*BARE, "--patience", "1.2", "--runs", "4", "--no-save", "--format", "json"]
     assert main(["hunt", MANIFESTS, *options, "--operator", "--", *QUEUES, "--fixed"]) == 0
     result = json.loads(capsys.readouterr().out)
     assert (result["counterexamples"], result["undecided"]) == ([], 0)
@@ -112,7 +112,7 @@ def test_a_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
     source = """
     LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
     while request("POST", LEASES, {"metadata": {"name": "leader"}}).get("code") == 409:
-        time.sleep(15)
+        signal.pause()
 
     def reconcile(queue):
         if exists("first") and not exists("second"):
@@ -135,7 +135,7 @@ def test_a_retry_beyond_the_patience_is_undecided(tmp_path):
         connection.request("POST", MAPS, body, {"Content-Type": "application/json"})
         response = connection.getresponse()
         if response.status == 503 and not response.getheader("Retry-After"):
-            time.sleep(30)
+            signal.pause()
     """
     hunt = hunt_for(tmp_path, source)
     rejection = InjectedFault(WRITES, "POST */configmaps", 1, "unavailable")
@@ -172,7 +172,7 @@ def test_an_operator_that_never_stops_writing_does_not_converge(tmp_path, monkey
 
 
 @pytest.mark.slow
-def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path):
+def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path, monkeypatch):
     source = """
     def reconcile(queue):
         if exists("first") and not exists("second"):
@@ -182,7 +182,7 @@ def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path):
     """
     hunt = hunt_for(tmp_path, source)
     after_creation(hunt)
-    hunt.limit = 1
+    monkeypatch.setattr("wavetank.operators.process.stopwatch.MAX_STALL_S", 0.5)
     assert after_creation(hunt, KILL).tank.broken == ()
     assert (hunt.undecided, hunt.unrepeated) == (1, [])
 

@@ -277,14 +277,15 @@ def start_on_clock(
             f"this system does not let wavetank trace its own child ({error}); allow ptrace and "
             "mount /proc (kernel.yama.ptrace_scope at most 1, or `docker run --cap-add SYS_PTRACE`)"
         ) from None
-    deadline = time.monotonic() + _FIRST_READING_S
+    waited, pause = 0.0, 0.0005  # counted, so that a pause of the machine adds nothing
     while not counters[_READINGS]:
-        is_over = program.exit_code is not None or time.monotonic() > deadline
+        is_over = program.exit_code is not None or waited >= _FIRST_READING_S
         if is_over and not counters[_READINGS]:
             raise UncontrollableError(
                 f"{command[0]} did not read the controlled clock; use a standard Go build of it"
             )
-        time.sleep(0.0005)
+        time.sleep(pause)
+        waited += pause
     return ControlledClock(program, pid, counters, now)
 
 

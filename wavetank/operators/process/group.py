@@ -30,7 +30,7 @@ _NO_START_TIME = "the program has no start time; pass one to `start` for a contr
 
 _PROC = Path("/proc")
 _RESCAN_S = 0.5
-"""Seconds for which the list of a group's members is reused."""
+"""Seconds for which the list of a group's members is reused, unless one may have forked."""
 
 
 def kubeconfig_in(home: Path) -> Path:
@@ -101,6 +101,36 @@ def sleeping_members(leader: int) -> list[int]:
     return [each.pid for each in members] if all(each.state in "SIZ" for each in entries) else []
 
 
+class GroupUsage(NamedTuple):
+    """What the threads of a group are doing.
+
+    - ``is_asleep``: whether none is running, stopped, or waiting for a CPU or a disk.
+    - ``threads``: for each, the seconds that it has run and that it has waited for a CPU. It is
+      empty where the system does not tell.
+    """
+
+    is_asleep: bool
+    threads: dict[int, tuple[float, float]]
+
+
+def _usage_of(members: Sequence[_Entry]) -> GroupUsage:
+    """Read the threads. Raises ``OSError`` if a member has exited."""
+    tasks = [task for each in members for task in (_PROC / f"{each.pid}/task").iterdir()]
+    is_asleep, threads = all(each.state in "SIZ" for each in _read_entries(iter(tasks))), {}
+    for task in tasks:
+        with suppress(OSError, ValueError):
+            running, queued, _ = map(int, (task / "schedstat").read_bytes().split())
+            if running:
+                threads[int(task.name)] = running / 1e9, queued / 1e9
+    return GroupUsage(is_asleep, threads)
+
+
+def _newest_pid() -> bytes:
+    with suppress(OSError):
+        return (_PROC / "loadavg").read_bytes().rpartition(b" ")[2]
+    return b""
+
+
 class ProcessGroup(Process):
     """A :class:`Process` together with the processes that it starts.
 
@@ -128,7 +158,8 @@ class ProcessGroup(Process):
         self._words = words
         self.clock = Clock(self, _NO_START_TIME)
         self._known: list[_Entry] = []
-        self._scanned = 0.0
+        self._scanned, self._newest_pid = 0.0, b""
+        self._last_asleep: GroupUsage | None = None
 
     def error(self, problem: str) -> BadInput:
         """Return an error with the end of the log, from which ``conceal`` has removed secrets."""
@@ -176,20 +207,35 @@ class ProcessGroup(Process):
     @property
     def is_asleep(self) -> bool:
         """Whether no thread is running, stopped, or waiting for a CPU or a disk."""
+        return self.usage().is_asleep
+
+    def usage(self) -> GroupUsage:
+        """Return the state of all threads, including those of a child that has only just begun."""
         if self.pid is None:
-            return True
-        has_threads = (_PROC / "self/task").is_dir()
-        if not has_threads or monotonic() - self._scanned > _RESCAN_S:
-            self._known, self._scanned = _members(self.pid), monotonic()
-        entries = self._known
-        if has_threads:
-            try:
-                tasks = [t for each in entries for t in (_PROC / f"{each.pid}/task").iterdir()]
-            except OSError:
-                self._scanned = 0.0
-                return False
-            entries = list(_read_entries(iter(tasks)))
-        return all(each.state in "SIZ" for each in entries)
+            return GroupUsage(True, {})
+        if not (_PROC / "self/task").is_dir():
+            return GroupUsage(all(each.state in "SIZ" for each in _members(self.pid)), {})
+        with suppress(OSError):
+            if monotonic() - self._scanned < _RESCAN_S:
+                usage = _usage_of(self._known)
+                if not usage.is_asleep or (usage.threads and usage == self._last_asleep):
+                    return usage
+                if _newest_pid() == self._newest_pid:
+                    self._last_asleep = usage
+                    return usage
+        self._newest_pid, self._last_asleep = _newest_pid(), None
+        try:
+            before = _usage_of(self._known)
+        except OSError:
+            before = None
+        self._known, self._scanned = _members(self.pid), monotonic()
+        try:
+            usage = _usage_of(self._known)
+        except OSError:
+            return GroupUsage(False, before.threads if before else {})
+        if usage.is_asleep and usage == before:  # no member can have forked during the scan
+            self._last_asleep = usage
+        return usage
 
     @property
     def cpu_seconds(self) -> float:

@@ -107,7 +107,7 @@ def _seems_done(tank: OperatorCluster) -> bool:
 class ProcessHunt(OperatorHunt):
     """A search for bugs in the operator that ``command`` starts.
 
-    - ``patience``: the real seconds for which the operator must be idle in a wrong state.
+    - ``patience``: the seconds for which the operator must be idle in a wrong state.
     - ``limit``: the longest wait for it to become idle (default: four times that, at least 30 s).
     - ``max_runs``: the number of runs after which the search stops, unless a pass needs more.
     - ``idle``: on simulated time, the seconds that pass at the end of one fault-free run.

@@ -11,11 +11,11 @@ import re
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from pathlib import Path
-from time import monotonic
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from wavetank.operators.lifecycle import UPGRADE
+from wavetank.operators.process.group import ProcessGroup
 from wavetank.operators.process.pod import OperatorPod
 from wavetank.operators.process.simulated_time import SimulatedTimeSimulation, is_election
 from wavetank.operators.process.simulation import ProcessSimulation, Waiting, with_json_body
@@ -141,6 +141,7 @@ class ReplicaSimulation(ProcessSimulation):
         lease = f"Lease {min(holders)}"
         before = {key: self.session.plane.stored_object("Lease", key) for key in holders}
         seconds = TAKEOVER_LEASES * max(self.leases.values()) + TAKEOVER_MARGIN_S
+        expiry = self._operator_time() + max(self.leases.values())
 
         def is_rewritten() -> bool:
             plane = self.session.plane
@@ -154,8 +155,10 @@ class ReplicaSimulation(ProcessSimulation):
         elif holders.items() & self._holders().items():
             return "both replicas have the same identity"
         else:
-            self._lost_lease = lease
             self.tell(f"the second replica takes over {lease}")
+            if not former.process.clock.is_controlled:  # it may have had no CPU to notice its loss
+                self._wait_until(lambda: self._other is None, expiry - self._operator_time())
+            self._lost_lease = lease
             self.notes.append(f"failover: a second replica took over {lease}")
         return ""
 
@@ -171,7 +174,7 @@ class ReplicaSimulation(ProcessSimulation):
         end = self._operator_time() + seconds
         while not (is_done() or self.is_over) and self._operator_time() < end:
             self._wait_at_most(end - self._operator_time())
-        self._deadline, self._idle = monotonic() + self.waiting.limit, 0.0
+        self._deadline, self._idle = self.spent + self.waiting.limit, 0.0
         return is_done()
 
     def _wait_at_most(self, seconds: float) -> None:
@@ -211,13 +214,15 @@ class ReplicaSimulation(ProcessSimulation):
             error = f"the former leader {words} after it has lost {self._lost_lease}"
             self.election_errors[error] = None
 
-    def _serve(self) -> None:
-        if self._other is not None:
-            self._polled_pod = self._other
-            self._other.listener.poll(0)
-            self._polled_pod = None
-            self._note_other_exit()
-        super()._serve()
+    def _processes(self) -> list[ProcessGroup]:
+        self._note_other_exit()
+        return super()._processes() + ([self._other.process] if self._other else [])
+
+    def _poll(self, seconds: float) -> bool:
+        self._polled_pod = self._other
+        has_traffic = self._other is not None and self._other.listener.poll(0)
+        self._polled_pod = None
+        return super()._poll(0 if has_traffic else seconds) or has_traffic
 
     def _note_other_exit(self) -> None:
         if self._other is not None and (code := self._other.process.exit_code) is not None:

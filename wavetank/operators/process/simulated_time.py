@@ -15,7 +15,6 @@ import re
 from contextlib import closing
 from itertools import pairwise
 from math import inf
-from time import monotonic
 from typing import Any
 
 from wavetank.invariants.served.final_state import object_name
@@ -208,16 +207,18 @@ class SimulatedTimeSimulation(ProcessSimulation):
 
     def _await_idle(self, pod: OperatorPod) -> float:
         """Read a replica's requests until it sleeps, and return the time of its next timer."""
-        deadline, pause = monotonic() + self.waiting.limit, _FIRST_POLL_S
+        deadline, pause = self.spent + self.waiting.limit, _FIRST_POLL_S
         while True:
             timer = pod.process.clock.next_timer()
-            if pod.listener.poll(pause if timer is None else 0):
+            if timer is None and pause == _LONGEST_POLL_S:  # shorter waits are not worth measuring
+                self.stopwatch.wait([pod.process], pod.listener.poll, pause)
+            elif pod.listener.poll(pause if timer is None else 0):
                 pause = _FIRST_POLL_S
             elif timer is not None:
                 return pod.process.clock.now - BEGINS + timer
             else:
                 pause = min(1.5 * pause, _LONGEST_POLL_S)
-            if monotonic() > deadline:
+            if self.spent > deadline:
                 raise CutShortError
 
     def _awaits_child(self) -> bool:

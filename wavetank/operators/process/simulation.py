@@ -1,8 +1,8 @@
 """Runs the cluster around an operator process, whose clock is real.
 
-Faults, watches and controllers are scheduled as for a Python operator. Simulated time follows real
-time, and jumps ahead only while the operator is idle. Idle time counts only while all its threads
-are asleep, so a loaded machine makes a run longer, or cuts it short, but does not end it early.
+Faults, watches and controllers are scheduled as for a Python operator. Simulated time follows the
+operator's, and jumps ahead only while it is idle. All waits are measured by a :class:`Stopwatch`,
+so a busy or paused machine makes a run longer, but does not end it early.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from math import inf
 from pathlib import Path
-from time import monotonic
+from time import monotonic, thread_time
 from typing import Any
 
 from attrs import evolve, frozen
@@ -25,7 +25,10 @@ from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.operators.cluster import OperatorCluster
 from wavetank.operators.lifecycle import RESTART, WAIT, format_duration
+from wavetank.operators.process.group import ProcessGroup
 from wavetank.operators.process.pod import OperatorPod
+from wavetank.operators.process.stopwatch import CutShortError as CutShortError
+from wavetank.operators.process.stopwatch import Lap, Stopwatch
 from wavetank.operators.process.webhooks import OperatorWebhooks
 from wavetank.operators.simulation import (
     CONTROLLER_DELAY_S,
@@ -64,13 +67,17 @@ MAX_USER_RETRIES = 4
 
 _ROUND_TRIP_S = CONTROLLER_DELAY_S + 5 * NETWORK_LATENCY_S
 """Simulated seconds from a request to the delivery of the watch events that it causes."""
+_FIRST_POLL_S = 0.002
+"""A poll that ends with traffic counts for nothing, so polls are short while traffic is likely."""
+_MAX_LAP_S = 1.0
+"""The most real seconds that one poll passes on to simulated time."""
 _SOON_S = 60.0
 """A user operation that follows within this time does not wait for the operator."""
 
 
 @frozen
 class Waiting:
-    """How long a run waits for the operator, in real seconds.
+    """How long a run waits for the operator, in seconds on its :class:`Stopwatch`.
 
     - ``quiet``: the idle time before each user operation, and at an expected end.
     - ``patience``: the idle time at an end that ``is_expected`` rejects.
@@ -85,10 +92,6 @@ class Waiting:
     is_expected: Callable[[OperatorCluster], bool]
     is_thorough: bool = False
     is_on_schedule: bool = False
-
-
-class CutShortError(Exception):
-    """The operator has not become idle within the limit, or has sent too many requests."""
 
 
 def with_json_body(request: IncomingRequest) -> IncomingRequest:
@@ -106,7 +109,8 @@ class ProcessSimulation(OperatorSimulation):
     - ``process``: the operator.
     - ``exits``: one reason, with the end of the log, for each time it exited on its own.
     - ``has_connected``: whether it has ever requested a resource.
-    - ``longest_pause``: the longest idle time after which it still wrote, or polled.
+    - ``longest_pause``: the longest sleep after which it still wrote, or polled. Later runs wait
+      for longer, so this is an upper bound: real time.
     - ``is_sleeping``: whether it ended with no watch open, and had stopped polling.
     """
 
@@ -131,13 +135,16 @@ class ProcessSimulation(OperatorSimulation):
         self._failed: set[str] = set()
         self._updates: Counter[str] = Counter()
         self._timeouts: dict[str, float] = {}
-        self._polled = self._deadline = monotonic()
+        self.stopwatch = Stopwatch()
+        self._deadline = self._silence = 0.0
+        self._has_slept = False
+        self._polled = self._last_activity = self._last_request = monotonic()
         self.pod = OperatorPod(self, name, command, home)
         self._listener, self.process = self.pod.listener, self.pod.process
         self._webhooks = OperatorWebhooks(self)
         self.failures.read_log = self.process.log_from
         self._began = self._operator_time()
-        self.failures.clock = self._operator_time
+        self.failures.clock = monotonic  # the operator backs off in real time
 
     def tell(self, words: str) -> None:
         """Add an event to the report, on the operator's clock: the cluster's may skip ahead."""
@@ -165,7 +172,7 @@ class ProcessSimulation(OperatorSimulation):
         fault = self.fate.of(USER, "")
         seconds = fault.seconds if fault and fault.what == "soon" else OPERATION_INTERVAL_S
         if seconds < _SOON_S:
-            self._deadline = monotonic() + self.waiting.limit
+            self._deadline = self.spent + self.waiting.limit
             self._pass(seconds)
         else:
             self._rest_for(seconds)
@@ -237,7 +244,7 @@ class ProcessSimulation(OperatorSimulation):
 
         Return False if the patience runs out instead.
         """
-        self._deadline = monotonic() + self.waiting.limit
+        self._deadline = self.spent + self.waiting.limit
         self._updates.clear()
         while True:
             self._pass(seconds)
@@ -278,23 +285,45 @@ class ProcessSimulation(OperatorSimulation):
 
     def _serve(self) -> None:
         """Handle the operator's traffic for a moment, and measure how long it is idle."""
-        if (began := monotonic()) > self._deadline:
+        if self.spent > self._deadline:
             raise CutShortError
-        interval = min(max(POLL_INTERVAL_S, self._idle / 10), 5 * POLL_INTERVAL_S)
-        has_traffic = self._listener.poll(interval)
-        before, self._polled = self._polled, monotonic()
-        waited = self._polled - began
+        interval = min(max(POLL_INTERVAL_S, self._silence / 10), 5 * POLL_INTERVAL_S)
+        interval = min(interval, _FIRST_POLL_S + self._silence / 2)
+        lap = self.stopwatch.wait(self._processes(), self._poll, interval)
+        self._silence = 0.0 if lap.has_traffic else self._silence + interval
         if self.process.exit_code is not None:
             self._note_exit()
-        elif self._is_ready and waited > 0.001 and self.process.is_asleep:
-            # It may have sent a request, and gone to sleep, since the poll.
-            has_traffic |= self._listener.poll(0)
-            self._idle += min(waited, 2 * interval)
+        elif self._is_ready:
+            self._idle += lap.idle
         self._time_out_watches()
-        self._advance(max(self._polled - before, _ROUND_TRIP_S if has_traffic else 0))
+        self._advance(max(self._simulated_length(lap), _ROUND_TRIP_S if lap.has_traffic else 0))
+
+    def _simulated_length(self, lap: Lap) -> float:
+        """Return the simulated seconds of a poll, which tell periodic writes from a hot loop.
+
+        A gap between requests in which the operator has slept keeps its real length, like the timer
+        that ends it. In any other gap, only computing takes time.
+        """
+        self._has_slept |= self._is_ready and lap.idle > 0
+        now = monotonic()
+        seconds = min(now - self._polled, _MAX_LAP_S) if self._has_slept else lap.seconds
+        self._polled = now if self._has_slept or lap.has_traffic else self._polled + seconds
+        self._has_slept &= not lap.has_traffic
+        return seconds
+
+    def _processes(self) -> list[ProcessGroup]:
+        return [self.process]
+
+    def _poll(self, seconds: float) -> bool:
+        return self._listener.poll(seconds)
+
+    @property
+    def spent(self) -> float:
+        """The clock of ``waiting.limit``: the operator's time, and the CPU time of serving it."""
+        return self.stopwatch.seconds + thread_time()
 
     def _operator_time(self) -> float:
-        return monotonic()
+        return self.stopwatch.seconds
 
     def _time_out_watches(self) -> None:
         for name, (talk, _, _) in tuple(self._watches.items()):
@@ -313,7 +342,7 @@ class ProcessSimulation(OperatorSimulation):
     def wait_a_moment(self) -> None:
         """Serve the operator, or await its restart, while a request waits for a webhook."""
         if self.is_up:
-            self._deadline = max(self._deadline, monotonic() + 1)  # the caller has its own
+            self._deadline = max(self._deadline, self.spent + 1)  # the caller has its own
             self._serve()
         else:
             self._advance(1)
@@ -322,6 +351,7 @@ class ProcessSimulation(OperatorSimulation):
 
     def _note_activity(self) -> None:
         self._idle = self._idle_at_request = 0.0
+        self._last_activity = self._last_request = monotonic()
         self._activity += 1
 
     def _note_changes(self) -> None:
@@ -339,9 +369,11 @@ class ProcessSimulation(OperatorSimulation):
         """Handle a request. Polling, lease renewals and periodic status updates are no activity."""
         self._note_changes()
         before, writes, events = self.session.plane, len(self.writes), self.fate.counts.total()
-        pause = self._pause = max(self._pause, self._idle)
-        if not self._timeouts:  # an operator without watches notices a change at its next poll
-            self.longest_pause = max(self.longest_pause, self._idle - self._idle_at_request)
+        if self._idle > self._idle_at_request:
+            self._pause = max(self._pause, monotonic() - self._last_activity)
+            if not self._timeouts:  # an operator without watches notices a change at its next poll
+                self.longest_pause = max(self.longest_pause, monotonic() - self._last_request)
+        pause, self._last_request = self._pause, monotonic()
         answer, fault = super().respond(with_json_body(request))
         shape = request_shape(request.method, request.target)
         if self.fate.counts.total() > events:

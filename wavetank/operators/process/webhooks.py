@@ -11,7 +11,7 @@ import asyncio
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import closing, suppress
-from time import monotonic
+from selectors import DefaultSelector, SelectorKey
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from attrs import evolve
@@ -23,6 +23,7 @@ from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.operators import USER
 from wavetank.operators.process.certificates import authority_pem
+from wavetank.operators.process.stopwatch import Stopwatch
 from wavetank.operators.process.webhook_routes import service_address, service_ports
 from wavetank.serve.webhook_calls import WebhookCaller, WebhookPending, is_repeating
 from wavetank.serve.webhook_client import ANY_DATE
@@ -37,6 +38,31 @@ STARTUP_S, IDLE_STARTUP_S = 120.0, 3.0
 MAX_DOWN_S = 3600.0
 """Simulated seconds for which a user waits for an operator that is down."""
 _SLICE_S = 0.01
+
+
+class _Selector(DefaultSelector):
+    """Calls ``wait`` where an event loop would block."""
+
+    def __init__(self, wait: Callable[[Callable[[float], bool]], None]) -> None:
+        super().__init__()
+        self._wait = wait
+
+    def select(self, timeout: float | None = None) -> list[tuple[SelectorKey, int]]:
+        select = super().select
+        if timeout != 0:
+            self._wait(lambda seconds: bool(select(seconds)))
+        return select(0)
+
+
+class _StopwatchLoop(asyncio.SelectorEventLoop):
+    """An event loop in which a webhook times out only after it has had its time."""
+
+    def __init__(self, stopwatch: Stopwatch, selector: _Selector) -> None:
+        self._stopwatch = stopwatch
+        super().__init__(selector)
+
+    def time(self) -> float:
+        return self._stopwatch.seconds
 
 
 class OperatorWebhooks(WebhookCaller):
@@ -90,7 +116,7 @@ class OperatorWebhooks(WebhookCaller):
     def _insist(self, callout: Callout) -> list[WebhookReply]:
         """Repeat a call, as a user would, while the operator starts or a fault disturbs it."""
         tank = self._tank
-        give_up, deadline = tank.agenda.now + MAX_DOWN_S, monotonic() + tank.waiting.limit
+        give_up, deadline = tank.agenda.now + MAX_DOWN_S, tank.spent + tank.waiting.limit
         idle = 0.0
         while True:
             before = tank.pod.process.pid, len(tank.fate.struck)
@@ -99,33 +125,37 @@ class OperatorWebhooks(WebhookCaller):
             is_disturbed = before != (tank.pod.process.pid, len(tank.fate.struck))
             if not (is_refused or (is_disturbed and (replies[0].failure or replies[0].denial))):
                 return replies
-            if tank.is_over or tank.agenda.now > give_up or monotonic() > deadline:
+            if tank.is_over or tank.agenda.now > give_up or tank.spent > deadline:
                 return replies
             if idle > IDLE_STARTUP_S:  # it runs, but serves no webhook
                 return replies
-            began = monotonic()
+            began, is_simulated = tank.stopwatch.idle, tank.process.clock.is_controlled
             tank.wait_a_moment()
-            if tank.is_up and tank.pod.process.is_asleep:
-                idle += monotonic() - began
+            if tank.is_up and (is_simulated or tank.stopwatch.idle > began):
+                idle += tank.stopwatch.idle - began
                 give_up = min(give_up, tank.agenda.now + STARTUP_S)
             while not (tank.is_up or tank.is_over) and tank.agenda.now <= give_up:
                 tank.wait_a_moment()
 
     def _finish(self, work: Coroutine[Any, Any, T], meanwhile: Callable[[], None]) -> T:
         """Run a call in the operator's network. Call ``meanwhile`` whenever the operator waits."""
-        pod, was_asleep = self._tank.pod, False
-        with closing(asyncio.new_event_loop()) as loop:
+        pod, stopwatch, is_calling = self._tank.pod, self._tank.stopwatch, True
+
+        def wait(poll: Callable[[float], bool]) -> None:
+            if stopwatch.wait([pod.process], poll, _SLICE_S).idle and is_calling:
+                loop.stop()
+
+        with closing(_StopwatchLoop(stopwatch, _Selector(wait))) as loop:
             task = loop.create_task(work)
+            task.add_done_callback(lambda _: loop.stop() if is_calling else None)
             try:
                 while True:
                     with pod.namespaces.entered(network_only=True):
-                        loop.run_until_complete(asyncio.wait([task], timeout=_SLICE_S))
+                        loop.run_forever()
                     if task.done():
                         return task.result()
-                    is_asleep = pod.process.is_asleep
-                    if was_asleep and is_asleep:
-                        meanwhile()
-                    was_asleep = is_asleep
+                    meanwhile()
             finally:
+                is_calling = False
                 task.cancel()
                 loop.run_until_complete(asyncio.wait([task]))
