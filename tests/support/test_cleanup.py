@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from wavetank.support.errors import BadInput
 from wavetank.support.interrupts import sigterm_as_interrupt
 from wavetank.support.processes import Process
@@ -31,9 +32,11 @@ with watched_folder("wavetank-test-") as folder:
 def test_children_and_folders_do_not_outlive_a_killed_parent():
     # The child shares the output pipe, so this returns only when the child has ended.
     command = [sys.executable, "-c", KILLED_PARENT]
-    done = subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(
+        command, env=ENVIRONMENT, capture_output=True, text=True, timeout=HANG_SECONDS
+    )
     assert done.returncode == -signal.SIGKILL
-    folder, until = Path(done.stdout.strip()), time.monotonic() + 60
+    folder, until = Path(done.stdout.strip()), time.monotonic() + HANG_SECONDS
     while folder.exists() and time.monotonic() < until:
         time.sleep(0.05)
     assert not folder.exists()
@@ -73,10 +76,10 @@ def test_a_failed_write_leaves_no_temporary_file(tmp_path):
 
 @pytest.mark.slow
 def test_an_interrupted_session_is_recorded_and_judged(tmp_path):
-    client = ["sh", "-c", "sleep 0.2; kill -TERM $PPID; exec sleep 600"]
+    client = ["sh", "-c", "kill -TERM $PPID; exec sleep 600"]
     command = [sys.executable, "-m", "wavetank", "serve", "--record", "a.json", "--", *client]
     done = subprocess.run(
-        command, env=ENVIRONMENT, cwd=tmp_path, capture_output=True, text=True, timeout=120
+        command, env=ENVIRONMENT, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_SECONDS
     )
     assert done.returncode == 130 and "interrupted; no violation found" in done.stderr
     assert read_trace(tmp_path / "a.json").layer == "served"

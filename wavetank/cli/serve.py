@@ -27,6 +27,7 @@ from wavetank.cli.terminal import print_line, print_result
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
+from wavetank.support.interrupts import defer_interrupts
 from wavetank.support.watchdog import release, watch
 
 MODEL_NAMES = {"kube": "kube", "full": "full", "served": "kube", "served-full": "full"}
@@ -305,19 +306,24 @@ def _random_faults(options: argparse.Namespace) -> tuple[int | None, tuple[str, 
 
 def _run_client_command(command: list[str], environment: dict[str, str]) -> tuple[int, bool]:
     """Run the command. Return its exit code as a shell reports it, and if it was interrupted."""
-    try:
-        child = subprocess.Popen(command, env=environment)
-    except OSError as error:
-        raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
-    is_interrupted = False
-    try:
-        watch(child.pid)
-        child.wait()
-    except KeyboardInterrupt:
-        is_interrupted = True
-        _stop_client(child)
-    finally:
-        release(child.pid)
+    with ExitStack() as starting:
+        interrupts = starting.enter_context(defer_interrupts())
+        try:
+            child = subprocess.Popen(command, env=environment)
+        except OSError as error:
+            raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
+        is_interrupted = False
+        try:
+            watch(child.pid)
+            starting.close()
+            if interrupts:
+                raise KeyboardInterrupt
+            child.wait()
+        except KeyboardInterrupt:
+            is_interrupted = True
+            _stop_client(child)
+        finally:
+            release(child.pid)
     return child.returncode if child.returncode >= 0 else 128 - child.returncode, is_interrupted
 
 
