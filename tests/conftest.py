@@ -1,7 +1,9 @@
 """Settings and fixtures of the whole test suite."""
 
 import gc
+import sys
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from math import inf
 from pathlib import Path
 
@@ -9,9 +11,10 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from tests.apart import Done, apart
-from tests.clock import ManualClock
+from tests.clock import HANG_SECONDS, ManualClock
 from tests.registries import restored_registries
 from wavetank.cli import GC_THRESHOLD, main
+from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 from wavetank.runs.run import forget_initial_states
 from wavetank.runs.step_failures import record_progress
 
@@ -24,6 +27,14 @@ settings.load_profile("suite")
 
 collect_ignore = ["cli/regressions/project_with_a_model_package"]
 """A project of somebody else's, whose tests run elsewhere."""
+
+BUILT_IN_TIMEOUTS = (
+    "explore.delays.search.MAX_SHRINK_SECONDS",
+    "hunts.dask_pool.CONNECT_TIMEOUT_SECONDS",
+    "live.members.START_TIMEOUT",
+    "real_etcd.server.START_TIMEOUT",
+    "serve.connections.READ_TIMEOUT_S",
+)
 
 
 def pytest_collection_finish() -> None:
@@ -51,6 +62,22 @@ def no_progress_lines() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("wavetank.cli.terminal.LOG_INTERVAL_SECONDS", inf)
         patch.setattr("wavetank.cli.explore.PROGRESS_INTERVAL", inf)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_short_timeouts() -> Iterator[None]:
+    """The placement solver's deadlines count work, and built-in timeouts only catch hangs."""
+    with pytest.MonkeyPatch.context() as patch:
+        for name, module in tuple(sys.modules.items()):
+            if (
+                name.startswith("wavetank.")
+                and vars(module).get("start_deadline") is start_deadline
+            ):
+                patch.setattr(module, "start_deadline", WorkLimit)
+        for name in BUILT_IN_TIMEOUTS:
+            with suppress(ImportError):  # an extra is not installed
+                patch.setattr(f"wavetank.{name}", HANG_SECONDS)
         yield
 
 

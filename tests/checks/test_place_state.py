@@ -6,6 +6,7 @@ from random import Random
 import pytest
 from attrs import evolve
 
+from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
 from wavetank import (
     FULL,
@@ -115,7 +116,7 @@ def test_what_the_cache_leaves_out_changes_no_verdict():
             whole = Manifests(tuple(obj for kind in KINDS for obj in state.objects(kind)))
             demand = PodDemand(whole, whole.of_kind("Node"))
             for question in (Question(), LOSE_ONE):
-                expected = decide_placement(demand, question, start_deadline(60)).verdict
+                expected = decide_placement(demand, question, start_deadline(HANG_SECONDS)).verdict
                 assert place(state, question).verdict == expected
                 verdicts.add(expected)
     assert {"feasible", "infeasible"} <= verdicts

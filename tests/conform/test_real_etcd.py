@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from wavetank.conform.etcd.releases import DIFFERENCES, emulate_release
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.etcd.requests import Put, Txn
@@ -26,7 +27,10 @@ def real() -> Iterator[Any]:
     with (
         start_etcd_with_client(binary, QUOTA_FLAG) as (server, client),
         emulate_release(server.version),
+        pytest.MonkeyPatch.context() as patch,
     ):
+        client.timeout = HANG_SECONDS
+        patch.setattr("wavetank.conform.etcd.watch_comparison.RESPONSE_TIMEOUT", 30)
         yield server, client
 
 

@@ -156,7 +156,8 @@ def test_the_command_reports_the_harm_beside_the_deviation(tmp_path, capsys, mon
 @pytest.mark.slow
 def test_a_hunt_for_one_named_invariant_checks_no_guarantee(capsys):
     name = saved("raft-R3").invariant
-    assert main(["hunt", "--defect=R3", "--invariant", name, "--no-save", "--json"]) == 1
+    options = ["--invariant", name, "--steps=20000", "--no-save", "--json"]
+    assert main(["hunt", "--defect=R3", *options]) == 1
     assert json.loads(capsys.readouterr().out)["counterexamples"][0]["harm"] is None
 
 

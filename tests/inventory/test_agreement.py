@@ -7,6 +7,7 @@ from attrs import evolve
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tests.clock import HANG_SECONDS
 from tests.inventory.generated import policies, workloads
 from tests.whatif.dumps import ask, decoded, disks, node
 from wavetank.checks.placement import decide_placement
@@ -71,7 +72,7 @@ def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, repl
     for each in all_workloads(manifests):
         desired = len(NODES) if each.kind == "DaemonSet" else each.replicas
         assert desired - lacking.get(each.title, 0) == model.pods()[each.name]
-    verdict = decide_placement(wanted, Question(), start_deadline(60)).verdict
+    verdict = decide_placement(wanted, Question(), start_deadline(HANG_SECONDS)).verdict
     assert verdict == ("infeasible" if lacking else "feasible")
 
     web = next(obj for obj in later if obj.metadata.name == "web")
@@ -105,7 +106,7 @@ def test_replacements_are_admitted_as_in_the_model(policy, application):
     assert (answer.plan, answer.verdict) == (expected, expected)
     assert ask("lose n1", load_cluster(dump)).verdict == expected
     placement = decide_placement(
-        PodDemand(dump, dump.of_kind("Node")), Question(drain=("n1",)), start_deadline(60)
+        PodDemand(dump, dump.of_kind("Node")), Question(drain=("n1",)), start_deadline(HANG_SECONDS)
     )
     assert placement.verdict in (
         ("feasible", "undecided") if expected == "works" else ("infeasible",)

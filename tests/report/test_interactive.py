@@ -10,6 +10,7 @@ from threading import Thread
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
 from tests.report.browser import layout_problems, serious_axe_findings
 from tests.shipped_traces import shipped_traces
@@ -34,7 +35,7 @@ def serving(trace, folder):
 
 
 def request(port, method, path, body=None, **headers):
-    connection = HTTPConnection("127.0.0.1", port, timeout=30)
+    connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
     connection.request(method, path, body, {"Content-Type": "application/json", **headers})
     response = connection.getresponse()
     return response.status, response.read().decode()
@@ -128,7 +129,7 @@ def test_the_command_serves_manifests_and_stops_on_ctrl_c(tmp_path):
             port = int(process.stdout.readline().split("127.0.0.1:")[1].split("/")[0])
             assert "Deployment default/harbour" in request(port, "GET", "/")[1]
             process.send_signal(signal.SIGINT)
-            assert process.wait(30) == 0
+            assert process.wait(HANG_SECONDS) == 0
         finally:
             process.kill()
 

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from wavetank.serve import Cluster
 
 PODS = "/api/v1/namespaces/default/pods"
@@ -14,7 +15,7 @@ PODS = "/api/v1/namespaces/default/pods"
 def sent(cluster: Cluster, data: bytes) -> bytes:
     """What the server says to these bytes, until it closes the connection or has nothing more."""
     host, _, port = cluster.url.removeprefix("http://").partition(":")
-    with socket.create_connection((host, int(port)), timeout=30) as connection:
+    with socket.create_connection((host, int(port)), timeout=HANG_SECONDS) as connection:
         connection.sendall(data)
         connection.shutdown(socket.SHUT_WR)
         parts = []

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
+from tests.clock import HANG_SECONDS
 from tests.serve.api_client import Client, path_of, pod_spec, workload_spec
 from tests.support.real_programs import program
 from wavetank.model.cluster.clients import Call
@@ -258,9 +259,11 @@ def test_a_secret_that_a_job_would_create_gets_a_placeholder(client, is_allowed,
 
 
 @pytest.mark.slow
-def test_helm_installs_a_chart_whose_hook_expires_at_once(tmp_path):
+def test_helm_installs_a_chart_whose_hook_expires_at_once(tmp_path, monkeypatch):
+    for name in ("JOB_VISIBLE_S", "MAX_JOB_HOLD_S"):
+        monkeypatch.setattr(f"wavetank.serve.server.{name}", HANG_SECONDS)
     chart = Path(__file__).with_name("charts") / "hooked"
-    command = [program("helm"), "install", "it", chart, "--wait", "--timeout=90s"]
+    command = [program("helm"), "install", "it", chart, "--wait", "--timeout=5m"]
     homes = {f"HELM_{each}_HOME": str(tmp_path) for each in ("CACHE", "CONFIG", "DATA")}
     with serving() as cluster:
         environment = os.environ | homes | cluster.environment

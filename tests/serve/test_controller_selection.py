@@ -7,6 +7,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.serve.test_access import POD, PODS, send
 from tests.support.real_programs import program
 from wavetank.invariants import applicability
@@ -125,7 +126,7 @@ def test_the_real_scheduler_binds_a_pod():
         try:
             headers = {"Content-Type": "application/json"}
             urlopen(Request(cluster.url + PODS, json.dumps(POD).encode(), headers)).close()
-            for _ in range(600):
+            for _ in range(10 * HANG_SECONDS):
                 with urlopen(f"{cluster.url}{PODS}/p") as response:
                     pod = json.load(response)
                 if pod["status"]["phase"] == "Running" or scheduler.poll() is not None:

@@ -12,6 +12,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from wavetank.serve import Cluster, serving
 
 NOTES = "/api/v1/namespaces/default/configmaps"
@@ -27,7 +28,7 @@ class Watcher:
 
     def __init__(self, cluster: Cluster) -> None:
         host, _, port = cluster.url.removeprefix("http://").partition(":")
-        self.connection = socket.create_connection((host, int(port)), timeout=30)
+        self.connection = socket.create_connection((host, int(port)), timeout=HANG_SECONDS)
         head = f"GET {NOTES}?watch=1 HTTP/1.1\r\nHost: localhost\r\nUser-Agent: watcher\r\n\r\n"
         self.connection.sendall(head.encode())
         assert self.connection.recv(15) == b"HTTP/1.1 200 OK"

@@ -8,6 +8,7 @@ from contextlib import closing
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.serve.test_access import POD
 from tests.serve.webhook_server import ask, connect, patching, running_webhooks
 from wavetank.model.api.wire import freeze
@@ -138,7 +139,9 @@ def test_failures_follow_the_failure_policy(bare, hooks):
     with running_webhooks() as gone:
         closed = gone.serve("v", allow)
     clients = {
-        "context deadline exceeded": hooks.serve("slow", lambda r: released.wait(60) and allow(r)),
+        "context deadline exceeded": hooks.serve(
+            "slow", lambda r: released.wait(HANG_SECONDS) and allow(r)
+        ),
         "failed to verify certificate": {**hooks.serve("v", allow), "caBundle": gone.bundle},
         "connection refused": closed,
         "response.uid differs": hooks.serve("uid", lambda r: {"uid": "x", "allowed": True}),

@@ -1,5 +1,6 @@
 """A webhook server on loopback, and a small client for a served cluster."""
 
+import asyncio
 import json
 import ssl
 import threading
@@ -7,16 +8,19 @@ from base64 import b64encode
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPSConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest.mock import patch
 
 import trustme
+
+from tests.clock import HANG_SECONDS
 
 
 def connect(cluster):
     address = cluster.url.partition("//")[2]
     if not cluster.authority:
-        return HTTPConnection(address, timeout=60)
+        return HTTPConnection(address, timeout=HANG_SECONDS)
     context = ssl.create_default_context(cadata=cluster.authority)
-    return HTTPSConnection(address, timeout=60, context=context)
+    return HTTPSConnection(address, timeout=HANG_SECONDS, context=context)
 
 
 def ask(cluster, method, path, body=None, **headers):
@@ -74,7 +78,12 @@ class _Handler(BaseHTTPRequestHandler):
 
 @contextmanager
 def running_webhooks():
-    with Webhooks() as server:
+    """Serve webhooks. Only a call with ``timeoutSeconds: 1`` is meant to time out."""
+
+    def timeout(seconds, real=asyncio.timeout):
+        return real(HANG_SECONDS if seconds and seconds > 1 else seconds)
+
+    with Webhooks() as server, patch("asyncio.timeout", timeout):
         thread = threading.Thread(target=server.serve_forever, args=(0.02,))
         thread.start()
         try:

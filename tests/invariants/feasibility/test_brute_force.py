@@ -11,6 +11,7 @@ from typing import Any
 import attrs
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.invariants.feasibility.clusters import (
     FILTERS,
     ZONE,
@@ -80,14 +81,14 @@ def test_each_filter_means_the_same_to_z3_to_each_decider_and_to_the_checker(nam
             repack_all_nodes,
             solve_exactly,
         ):
-            found = decider(instance, start_deadline(60))
+            found = decider(instance, start_deadline(HANG_SECONDS))
             if found is not None or decider is solve_exactly:
                 assert isinstance(found, list if truth else Refutation), (seed, decider.__name__)
         instance.best = []
         if (
             truth
             and seed % 3 == 0
-            and (plan := solve_integer_program(instance, start_deadline(60)))
+            and (plan := solve_integer_program(instance, start_deadline(HANG_SECONDS)))
         ):
             steps = [
                 PlacementStep(asked.groups[g], *where) for g, *where in decode_plan(instance, plan)
@@ -118,7 +119,7 @@ def test_a_placement_passes_the_scheduler_and_no_reason_can_be_left_out() -> Non
             rest = set(answer.reasons) - {without}
             wanted = [g for g, group in filters.groups.items() if format_demand(group) in rest]
             found = solve_exactly(
-                ProblemInstance(filters, wanted, rest, no_deadline), start_deadline(60)
+                ProblemInstance(filters, wanted, rest, no_deadline), start_deadline(HANG_SECONDS)
             )
             assert isinstance(found, Refutation) == (without is None), (seed, without)
 

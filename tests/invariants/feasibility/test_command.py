@@ -230,8 +230,9 @@ def test_a_question_about_what_is_not_there(ask: Ask, options: str) -> None:
     says(ask(nodes(), *options.split()), 2, options)
 
 
-def test_the_limit_holds_for_reading_too(ask: Ask) -> None:
-    says(ask(nodes("a" * 500), "--timeout", "0.001"), 3, "took more than 0.001 s")
+def test_the_limit_holds_for_reading_too(ask: Ask, monkeypatch, clock) -> None:
+    monkeypatch.setattr("wavetank.cli.feasible.read_demand", lambda paths: clock.compute(6))
+    says(ask(nodes(), "--timeout", "5"), 3, "took more than 5 s")
 
 
 # -- large texts --------------------------------------------------------------------------------

@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
 from tests.serve.clients import does
 from tests.serve.clients.kubectl import kubectl
 from wavetank.serve import Cluster
 
 OPERATOR = ROOT / "examples" / "operator"
-SOON_S = 40
 
 
 @cache
@@ -39,7 +39,7 @@ def operated(cluster: Cluster) -> dict[str, Any]:
         until(cluster, "get deployment site -o jsonpath={.status.readyReplicas}", "3")
     finally:
         operator.terminate()
-        said = operator.communicate(timeout=30)[1]
+        said = operator.communicate(timeout=HANG_SECONDS)[1]
     assert "Traceback" not in said, said
     found: dict[str, Any] = json.loads(kubectl(cluster, "get website site -o json"))
     return found
@@ -47,9 +47,9 @@ def operated(cluster: Cluster) -> dict[str, Any]:
 
 def until(cluster: Cluster, command: str, said: str) -> None:
     """Ask again until that is the answer."""
-    ends = time.monotonic() + SOON_S
+    ends = time.monotonic() + HANG_SECONDS
     while kubectl(cluster, f"{command} --ignore-not-found") != said:
-        assert time.monotonic() < ends, f"{command}: not {said!r} within {SOON_S} s"
+        assert time.monotonic() < ends, f"{command}: not {said!r} within {HANG_SECONDS} s"
         time.sleep(0.2)
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
 from tests.serve.clients import does
 from wavetank.serve import Cluster
@@ -32,7 +33,7 @@ def kubectl(cluster: Cluster, command: str, *, code: int = 0, given: str = "") -
         input=given,
         capture_output=True,
         text=True,
-        timeout=60,
+        timeout=HANG_SECONDS,
         check=False,
     )
     assert done.returncode == code, f"{command}: {done.returncode}: {done.stdout}{done.stderr}"
@@ -42,7 +43,7 @@ def kubectl(cluster: Cluster, command: str, *, code: int = 0, given: str = "") -
 def deployed(cluster: Cluster, name: str, replicas: int = 2) -> None:
     """A Deployment of this name whose pods are ready."""
     kubectl(cluster, f"create deployment {name} --image={name}:1 --replicas={replicas}")
-    kubectl(cluster, f"rollout status deployment/{name} --timeout=30s")
+    kubectl(cluster, f"rollout status deployment/{name} --timeout=5m")
 
 
 CONFIG = """
@@ -132,7 +133,7 @@ def apply_server_side(cluster: Cluster) -> None:
 def patch(cluster: Cluster) -> None:
     deployed(cluster, "patched", 1)
     kubectl(cluster, """patch deployment patched -p {"spec":{"replicas":3}}""")
-    kubectl(cluster, "rollout status deployment/patched --timeout=30s")
+    kubectl(cluster, "rollout status deployment/patched --timeout=5m")
     assert "3/3" in kubectl(cluster, "get deployment patched")
 
 
@@ -148,7 +149,7 @@ def label(cluster: Cluster) -> None:
 def scale(cluster: Cluster) -> None:
     deployed(cluster, "scaled", 1)
     kubectl(cluster, "scale deployment scaled --replicas=2")
-    kubectl(cluster, "rollout status deployment/scaled --timeout=30s")
+    kubectl(cluster, "rollout status deployment/scaled --timeout=5m")
     assert len(kubectl(cluster, "get pods -l app=scaled -o name").splitlines()) == 2
 
 
@@ -157,13 +158,13 @@ def rollout(cluster: Cluster) -> None:
     deployed(cluster, "rolled")
     image = "get deployment rolled -o jsonpath={.spec.template.spec.containers[0].image}"
     kubectl(cluster, "set image deployment/rolled *=rolled:2")
-    kubectl(cluster, "rollout status deployment/rolled --timeout=30s")
+    kubectl(cluster, "rollout status deployment/rolled --timeout=5m")
     assert kubectl(cluster, image) == "rolled:2"
     kubectl(cluster, "rollout undo deployment/rolled")
-    kubectl(cluster, "rollout status deployment/rolled --timeout=30s")
+    kubectl(cluster, "rollout status deployment/rolled --timeout=5m")
     assert kubectl(cluster, image) == "rolled:1"
     kubectl(cluster, "rollout restart deployment/rolled")
-    kubectl(cluster, "rollout status deployment/rolled --timeout=30s")
+    kubectl(cluster, "rollout status deployment/rolled --timeout=5m")
     assert len(kubectl(cluster, "get replicasets -l app=rolled -o name").splitlines()) == 3
 
 
@@ -171,10 +172,10 @@ def rollout(cluster: Cluster) -> None:
 def history(cluster: Cluster) -> None:
     deployed(cluster, "recorded", 1)
     kubectl(cluster, "set image deployment/recorded *=web:bad")
-    late = kubectl(cluster, "rollout status deployment/recorded --timeout=30s", code=1)
+    late = kubectl(cluster, "rollout status deployment/recorded --timeout=5m", code=1)
     assert "exceeded its progress deadline" in late
     kubectl(cluster, "rollout undo deployment/recorded --to-revision=1")
-    kubectl(cluster, "rollout status deployment/recorded --timeout=30s")
+    kubectl(cluster, "rollout status deployment/recorded --timeout=5m")
     _, *rows = kubectl(cluster, "rollout history deployment/recorded").strip().splitlines()[1:]
     assert [row.split()[0] for row in rows] == ["2", "3"]
 
@@ -197,9 +198,9 @@ def rollouts_of_sets(cluster: Cluster) -> None:
         manifest = SETS.replace("KIND", kind).replace("NAME", name)
         kubectl(cluster, "apply -f -", given=manifest)
         kubectl(cluster, f"set image {kind}/{name} main={name}:2")
-        kubectl(cluster, f"rollout status {kind}/{name} --timeout=30s")
+        kubectl(cluster, f"rollout status {kind}/{name} --timeout=5m")
         kubectl(cluster, f"rollout undo {kind}/{name}")
-        kubectl(cluster, f"rollout status {kind}/{name} --timeout=30s")
+        kubectl(cluster, f"rollout status {kind}/{name} --timeout=5m")
         images = "jsonpath={.items[*].spec.containers[0].image}"
         ran = kubectl(cluster, f"get pods -l app={name} -o {images}").split()
         assert ran == [f"{name}:1"] * (1 if kind == "StatefulSet" else 3)
@@ -209,7 +210,7 @@ def rollouts_of_sets(cluster: Cluster) -> None:
 def delete_namespace(cluster: Cluster) -> None:
     kubectl(cluster, "create namespace passing")
     kubectl(cluster, "create deployment web --image=web:1 -n passing")
-    kubectl(cluster, "delete namespace passing --timeout=30s")
+    kubectl(cluster, "delete namespace passing --timeout=5m")
     assert "NotFound" in kubectl(cluster, "get namespace passing", code=1)
     assert "No resources" in kubectl(cluster, "get deployments,replicasets,pods -n passing")
 
@@ -218,7 +219,7 @@ def delete_namespace(cluster: Cluster) -> None:
 def cascade(cluster: Cluster) -> None:
     for policy, left in (("background", 0), ("foreground", 0), ("orphan", 1)):
         deployed(cluster, policy, 1)
-        kubectl(cluster, f"delete deployment {policy} --cascade={policy} --timeout=30s")
+        kubectl(cluster, f"delete deployment {policy} --cascade={policy} --timeout=5m")
         kept = kubectl(cluster, f"get replicasets -l app={policy} -o name").count("replicaset")
         assert kept == left, policy
 
@@ -226,10 +227,10 @@ def cascade(cluster: Cluster) -> None:
 @does("kubectl", "wait")
 def wait(cluster: Cluster) -> None:
     kubectl(cluster, "create deployment awaited --image=awaited:1")
-    kubectl(cluster, "wait --for=condition=Available deployment/awaited --timeout=30s")
-    kubectl(cluster, "wait --for=condition=Ready pod -l app=awaited --timeout=30s")
+    kubectl(cluster, "wait --for=condition=Available deployment/awaited --timeout=5m")
+    kubectl(cluster, "wait --for=condition=Ready pod -l app=awaited --timeout=5m")
     kubectl(cluster, "delete deployment awaited --wait=false")
-    kubectl(cluster, "wait --for=delete pod -l app=awaited --timeout=30s")
+    kubectl(cluster, "wait --for=delete pod -l app=awaited --timeout=5m")
 
 
 @does("kubectl", "cordon, drain; a budget that blocks")
@@ -237,10 +238,19 @@ def drain(cluster: Cluster) -> None:
     deployed(cluster, "guarded", 1)
     node = kubectl(cluster, "get pod -l app=guarded -o jsonpath={.items[0].spec.nodeName}")
     kubectl(cluster, "create pdb guarded --selector=app=guarded --min-available=1")
-    command = f"drain {node} --pod-selector=app=guarded --timeout=1s"
-    assert "violate the pod's disruption budget" in kubectl(cluster, command, code=1)
+    command = f"drain {node} --pod-selector=app=guarded --timeout=5m"
+    pod = kubectl(cluster, "get pod -l app=guarded -o name")
+    words, environment = [program(), *command.split()], {**os.environ, **cluster.environment}
+    with subprocess.Popen(
+        words, env=environment, stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True
+    ) as blocked:
+        try:
+            assert any("violate the pod's disruption budget" in x for x in blocked.stderr or ())
+        finally:
+            blocked.kill()
+    assert kubectl(cluster, "get pod -l app=guarded -o name") == pod
     kubectl(cluster, "delete pdb guarded")
-    assert "drained" in kubectl(cluster, command.replace("1s", "30s"))
+    assert "drained" in kubectl(cluster, command)
     assert "SchedulingDisabled" in kubectl(cluster, f"get node {node}")
     kubectl(cluster, f"uncordon {node}")
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
+from tests.clock import HANG_SECONDS
 from wavetank.serve import Cluster, serving
 
 POD = {"containers": [{"name": "main", "image": "main:1"}]}
@@ -87,7 +88,7 @@ def with_kr8s(cluster: Cluster) -> Iterator[str]:
     made.scale(2)
     yield "create, scale"
     pod: Pod = made.pods()[0]
-    pod.wait("condition=Ready", timeout=120)
+    pod.wait("condition=Ready", timeout=HANG_SECONDS)
     assert pod.ready()
     yield "wait"
     pod.label({"painted": "yes"})
