@@ -14,6 +14,7 @@ pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.operators.plan import OperatorPlan
 from wavetank.operators.process.hunt import FINAL_STATE_INVARIANT, ProcessHunt, Repetitions
+from wavetank.operators.process.simulation import ProcessSimulation
 from wavetank.serve.cluster import load_cluster_config
 from wavetank.serve.controller_selection import with_controllers
 from wavetank.serve.fault_schedule import WRITES, InjectedFault
@@ -81,9 +82,10 @@ def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys)
 
 
 @pytest.mark.slow
-def test_the_fixed_operator_raises_no_alarm(capsys):
-    """It restores a deleted child when its watch times out: after 1 s, on the patience's clock."""
-    options = [*BARE, "--patience", "1.2", "--runs", "4", "--no-save", "--format", "json"]
+def test_the_fixed_operator_raises_no_alarm(capsys, monkeypatch):
+    """It restores a deleted child when its watch times out, here after 0.2 s of the patience."""
+    monkeypatch.setattr(ProcessSimulation, "_operator_time", lambda run: 5 * run.stopwatch.seconds)
+    options = [*BARE, "--patience", "0.3", "--runs", "4", "--no-save", "--format", "json"]
     assert main(["hunt", MANIFESTS, *options, "--operator", "--", *QUEUES, "--fixed"]) == 0
     result = json.loads(capsys.readouterr().out)
     assert (result["counterexamples"], result["undecided"]) == ([], 0)

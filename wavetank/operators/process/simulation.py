@@ -288,7 +288,7 @@ class ProcessSimulation(OperatorSimulation):
         if self.spent > self._deadline:
             raise CutShortError
         interval = min(max(POLL_INTERVAL_S, self._silence / 10), 5 * POLL_INTERVAL_S)
-        interval = min(interval, _FIRST_POLL_S + self._silence / 2)
+        interval = min(interval, _FIRST_POLL_S + self._silence)
         lap = self.stopwatch.wait(self._processes(), self._poll, interval)
         self._silence = 0.0 if lap.has_traffic else self._silence + interval
         if self.process.exit_code is not None:
