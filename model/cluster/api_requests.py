@@ -12,7 +12,12 @@ from typing import Any
 from wavetank.model.api.carried import within
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.wire import Json, freeze, thaw
-from wavetank.model.apiserver.admission.config import DEFAULT, EPHEMERAL_CLAIMS, Admission
+from wavetank.model.apiserver.admission.config import (
+    DEFAULT,
+    EPHEMERAL_CLAIMS,
+    RULE_COMPILATION,
+    Admission,
+)
 from wavetank.model.apiserver.api_server import follow
 from wavetank.model.apiserver.atomic import Handled, to_the_end
 from wavetank.model.apiserver.release import CURRENT
@@ -26,7 +31,7 @@ from wavetank.model.program import begin
 from wavetank.model.values import frozen
 from wavetank.model.world import Action, Observation, Rule, Transition
 
-_ADMISSION = Admission((*DEFAULT, EPHEMERAL_CLAIMS))
+_ADMISSION = Admission((*DEFAULT, EPHEMERAL_CLAIMS, RULE_COMPILATION))
 
 MEDIA_TYPES = {
     "": "application/json",
@@ -59,6 +64,7 @@ class Exchanged(Observation):
     - ``sent``: the request.
     - ``code``, ``body``: the response. The body of a watch is the list of its pending events.
     - ``old``, ``new``: what a GET of the object or collection returns before and after, or None.
+    - ``warnings``: the Warning header of the response.
     """
 
     sent: ApiRequest
@@ -66,6 +72,7 @@ class Exchanged(Observation):
     body: Json
     old: Json
     new: Json
+    warnings: str = ""
 
     def sentence(self) -> str:
         return f"{self.sent.method} {self.sent.url} returned {self.code}"
@@ -111,7 +118,14 @@ def _send(plane: ControlPlane, action: SendRequest) -> Transition[ControlPlane]:
         request = evolve(request, query=sent.query + token)
     store, mint, response = handle(plane, request)
     plane, writes = moved_on(evolve(plane, mint=mint), store, KUBECTL, request)
-    exchange = Exchanged(sent, response.code, response.body, old, read(plane) if writes else old)
+    exchange = Exchanged(
+        sent,
+        response.code,
+        response.body,
+        old,
+        read(plane) if writes else old,
+        response.headers.get("Warning", ""),
+    )
     return Transition(_with_current_cache(plane), (*writes, exchange))
 
 

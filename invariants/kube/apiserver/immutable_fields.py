@@ -14,7 +14,6 @@ from typing import Any
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.kubelet.pod_status import pod_terminated_without_its_kubelet
 from wavetank.invariants.kube.oracle.field_changes import (
-    IMMUTABLE,
     NEVER_CLEARED,
     NEVER_DECREASES,
     NEVER_INCREASES,
@@ -22,135 +21,22 @@ from wavetank.invariants.kube.oracle.field_changes import (
     SET_ONCE,
     FieldRule,
     FieldRules,
-    differ_only_in,
     field_of,
     forbidden_changes,
-    immutable_except,
     only_grows,
 )
 from wavetank.invariants.kube.oracle.jobs import parse_indexes, true_condition
 from wavetank.invariants.kube.oracle.missed_events import pods_restartable_from_stale_status
 from wavetank.invariants.kube.oracle.names import is_built_in
 from wavetank.invariants.kube.oracle.state import ApiEvents, was_fault_injected
+from wavetank.invariants.kube.oracle.update_rules import VALIDATED
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import about
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.world import Action
 
-
-def _immutable(names: str) -> FieldRules:
-    return dict.fromkeys(names.split(), IMMUTABLE)
-
-
-def _same_containers(old: Any, new: Any) -> bool:
-    return len(old) == len(new) and all(
-        differ_only_in(was, now, "image", "resources", "resizePolicy")
-        for was, now in zip(old, new, strict=True)
-    )
-
-
-_CONTAINERS = FieldRule("are immutable except for images and resources", _same_containers)
-_UNLESS_GATED = IMMUTABLE.unless(lambda event: field_of(event.before.spec, "schedulingGates"))
-_UNLESS_MUTABLE = IMMUTABLE.unless(lambda event: not event.before.immutable)
-_VOLUME_MODE = FieldRule(  # a provisioned volume is stored without its default
-    "is immutable", lambda old, new: (old or "Filesystem") == (new or "Filesystem")
-)
-_PRIMARY = FieldRule(
-    "keeps its first entry", lambda old, new: not (old and new) or old[0] == new[0]
-)
-
-_MUTABLE_IN_POD_SPEC: FieldRules = {
-    "containers": _CONTAINERS,
-    "initContainers": _CONTAINERS,
-    "ephemeralContainers": only_grows("a container", lambda each: (c.get("name") for c in each)),
-    "tolerations": only_grows("an entry", lambda each: ((t.key, t.value, t.effect) for t in each)),
-    "schedulingGates": FieldRule("only shrinks", lambda old, new: {*(new or ())} <= {*(old or ())}),
-    "activeDeadlineSeconds": NEVER_INCREASES,
-    "terminationGracePeriodSeconds": FieldRule("is immutable", lambda old, new: old < 0 < new < 2),
-    "nodeSelector": _UNLESS_GATED,
-    "affinity": {"nodeAffinity": _UNLESS_GATED, **_immutable("podAffinity podAntiAffinity")},
-}
-
 _VALIDATED_METADATA: FieldRules = {"metadata": {"deletionGracePeriodSeconds": NEVER_INCREASES}}
-
-VALIDATED: Mapping[str, FieldRules] = {
-    "Pod": {
-        "spec": {
-            "": immutable_except("nodeName", "resources", *_MUTABLE_IN_POD_SPEC),
-            **_MUTABLE_IN_POD_SPEC,
-        },
-    },
-    **{
-        kind: {"spec": _immutable("selector")} for kind in ("Deployment", "ReplicaSet", "DaemonSet")
-    },
-    "StatefulSet": {
-        "spec": _immutable("selector serviceName podManagementPolicy volumeClaimTemplates")
-    },
-    "ControllerRevision": _immutable("data"),
-    "Job": {
-        "spec": {
-            **_immutable("selector completionMode podFailurePolicy successPolicy"),
-            **_immutable("backoffLimitPerIndex managedBy"),
-            "completions": IMMUTABLE.unless(
-                lambda e: e.obj.spec.is_indexed and e.obj.spec.completions == e.obj.spec.parallelism
-            ),
-            "template": IMMUTABLE.unless(lambda event: event.before.spec.suspend),
-        }
-    },
-    "Node": {"spec": {"podCIDRs": SET_ONCE, "providerID": SET_ONCE}},
-    "Service": {
-        "spec": {
-            "clusterIPs": _PRIMARY,
-            "ipFamilies": _PRIMARY.unless(lambda event: event.obj.spec.cluster_ip == "None"),
-            "healthCheckNodePort": NEVER_REPLACED,
-            "loadBalancerClass": IMMUTABLE.unless(lambda e: e.before.spec.type != e.obj.spec.type),
-        }
-    },
-    "EndpointSlice": _immutable("addressType"),
-    "IngressClass": {"spec": _immutable("controller")},
-    "ConfigMap": dict.fromkeys(("immutable", "data", "binaryData"), _UNLESS_MUTABLE),
-    "Secret": {"type": IMMUTABLE, "immutable": _UNLESS_MUTABLE, "data": _UNLESS_MUTABLE},
-    "PersistentVolume": {
-        "spec": {
-            **_immutable("hostPath local nfs"),
-            "volumeMode": _VOLUME_MODE,
-            "csi": {
-                **_immutable("driver volumeHandle readOnly fsType volumeAttributes"),
-                **_immutable("controllerPublishSecretRef nodeStageSecretRef"),
-                **_immutable("nodePublishSecretRef nodeExpandSecretRef"),
-                "controllerExpandSecretRef": SET_ONCE,
-            },
-        }
-    },
-    "PersistentVolumeClaim": {
-        "spec": {
-            **_immutable("accessModes selector volumeMode dataSource dataSourceRef"),
-            "volumeName": SET_ONCE,
-            "storageClassName": SET_ONCE,
-            "resources": IMMUTABLE.unless(lambda event: event.before.status.phase == "Bound"),
-        }
-    },
-    "StorageClass": _immutable("provisioner parameters reclaimPolicy volumeBindingMode"),
-    "VolumeAttachment": _immutable("spec"),
-    "VolumeAttributesClass": _immutable("driverName parameters"),
-    "CSIDriver": {"spec": _immutable("attachRequired volumeLifecycleModes")},
-    "CSIStorageCapacity": _immutable("nodeTopology storageClassName"),
-    "ResourceQuota": {
-        "spec": {
-            "scopes": FieldRule("is immutable", lambda old, new: {*(old or ())} == {*(new or ())})
-        }
-    },
-    "PriorityClass": _immutable("value preemptionPolicy"),
-    "RuntimeClass": _immutable("handler"),
-    "RoleBinding": _immutable("roleRef"),
-    "ClusterRoleBinding": _immutable("roleRef"),
-    "ResourceClaim": _immutable("spec"),
-    "ResourceClaimTemplate": _immutable("spec"),
-    "ResourceSlice": {"spec": {**_immutable("driver nodeName"), "pool": _immutable("name")}},
-    "CustomResourceDefinition": {"spec": {"group": IMMUTABLE, "names": _immutable("plural")}},
-}
-"""By kind, the rules that the API server enforces on every writer."""
 
 
 @transition(

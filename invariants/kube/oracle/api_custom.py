@@ -11,6 +11,19 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.api_objects import Lister, at
 
+HAS_STATUS = "has a status subresource"
+"""A key that :func:`custom_schema` adds to the schema."""
+
+_EMBEDDED = "x-kubernetes-embedded-resource"
+_FORMATS = {
+    "date": r"\d{4}-\d\d-\d\d",
+    "date-time": r"\d{4}-\d\d-\d\dT.+",
+    "duration": r"([\d.]+(ms|s|m|h))+",
+    "ipv4": r"\d+(\.\d+){3}",
+    "cidr": r".+/\d+",
+    "byte": r"([\w+/=]{4})*",
+    "uuid": r"[-0-9a-f]{36}",
+}
 _PRESERVES = "x-kubernetes-preserve-unknown-fields"
 _TYPES = {
     "integer": (int,),
@@ -29,11 +42,16 @@ def custom_schema(obj: Any, listed: Lister) -> Any:
             if f"{spec['group']}/{version['name']}" == obj["apiVersion"]:
                 root = version["schema"]["openAPIV3Schema"]
                 implied = {key: {_PRESERVES: True} for key in ("apiVersion", "kind", "metadata")}
-                return root | {"properties": root.get("properties", {}) | implied}
+                return root | {
+                    "properties": root.get("properties", {}) | implied,
+                    HAS_STATUS: "status" in version.get("subresources", ()),
+                }
     return None
 
 
 def _schema_of(schema: Any, key: str) -> Any:
+    if schema.get(_EMBEDDED) and key in ("apiVersion", "kind", "metadata"):
+        return {_PRESERVES: True}
     return schema.get("properties", {}).get(key) or schema.get("additionalProperties")
 
 
@@ -42,8 +60,12 @@ def pruned_and_defaulted(value: Any, schema: Any) -> Any:
     if isinstance(value, list):
         return [pruned_and_defaulted(each, schema.get("items", schema)) for each in value]
     if not isinstance(value, dict):
-        return value
-    result = {k: v["default"] for k, v in schema.get("properties", {}).items() if "default" in v}
+        return schema.get("default") if value is None and not schema.get("nullable") else value
+    result = {
+        k: pruned_and_defaulted(v["default"], v)
+        for k, v in schema.get("properties", {}).items()
+        if "default" in v
+    }
     for key, item in value.items():
         inner = _schema_of(schema, key)
         if inner and (item is not None or inner.get("nullable")):
@@ -67,11 +89,30 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
     if types and type(value) not in types:
         yield f"{path[1:]} has the wrong type"
         return
+
+    def fits(other: Any) -> bool:
+        return not any(schema_errors(value, other))
+
     keys = schema.get("x-kubernetes-list-map-keys")
     holds: dict[str, Callable[[Any], object]] = {
         "enum": lambda values: value in values,
-        "minimum": lambda bound: value >= bound,
-        "maximum": lambda bound: value <= bound,
+        "minimum": lambda bound: (
+            value > bound if schema.get("exclusiveMinimum") else value >= bound
+        ),
+        "maximum": lambda bound: (
+            value < bound if schema.get("exclusiveMaximum") else value <= bound
+        ),
+        "multipleOf": lambda factor: not value % factor,
+        "format": lambda name: re.fullmatch(_FORMATS.get(name, ".*"), str(value)),
+        **dict.fromkeys(
+            ("minLength", "minItems", "minProperties"), lambda bound: len(value) >= bound
+        ),
+        "maxProperties": lambda bound: len(value) <= bound,
+        "allOf": lambda others: all(map(fits, others)),
+        "anyOf": lambda others: any(map(fits, others)),
+        "oneOf": lambda others: sum(map(fits, others)) == 1,
+        "not": lambda other: not fits(other),
+        _EMBEDDED: lambda _: value.get("apiVersion") and value.get("kind"),
         "maxLength": lambda bound: len(value) <= bound,
         "maxItems": lambda bound: len(value) <= bound,
         "pattern": lambda pattern: re.search(pattern, value),

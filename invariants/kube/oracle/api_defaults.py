@@ -52,6 +52,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
         "restartPolicy": "Always",
         "dnsPolicy": "ClusterFirst",
         "terminationGracePeriodSeconds": 30,
+        "serviceAccountName": lambda it: it.get("serviceAccount"),
         "serviceAccount": lambda it: it.get("serviceAccountName"),
     },
     "Container EphemeralContainer": {
@@ -60,6 +61,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
         "imagePullPolicy": lambda it: "Always" if _tag(it["image"]) == "latest" else "IfNotPresent",
     },
     "PodStatus": {
+        "podIP": lambda it: it.get("podIPs") and it["podIPs"][0]["ip"],
         "podIPs": lambda it: it.get("podIP") and [{"ip": it["podIP"]}],
     },
     "ContainerPort ServicePort EndpointPort NetworkPolicyPort": {"protocol": "TCP"},
@@ -92,7 +94,12 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
         "volumeLifecycleModes": ["Persistent"],
         "fsGroupPolicy": "ReadWriteOnceWithFSType",
     },
-    "LimitRangeItem": {"defaultRequest": lambda it: it.get("default")},
+    "LimitRangeItem": {
+        "default": lambda it: it.get("max") if it["type"] == "Container" else None,
+        "defaultRequest": lambda it: (
+            it.get("default", it.get("min")) if it["type"] == "Container" else None
+        ),
+    },
     "Namespace": {"spec": {}, "status": {"phase": "Active"}},
     "NamespaceSpec": {"finalizers": ["kubernetes"]},
     "HorizontalPodAutoscalerSpec": {"minReplicas": 1},
@@ -108,7 +115,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
     "ServiceReference": {"port": 443},
     "ExactDeviceRequest DeviceSubRequest": {
         "allocationMode": "ExactCount",
-        "count": lambda it: int(it["allocationMode"] == "ExactCount"),
+        "count": lambda it: 1 if it["allocationMode"] == "ExactCount" else None,
     },
     "FlowSchemaSpec": {"matchingPrecedence": 1000},
     "CustomResourceDefinition": {"status": ALLOCATED},
@@ -125,13 +132,25 @@ _DEFAULTS = by_struct(_BY_GROUP)
 SYSTEM_PRIORITIES = {"system-cluster-critical": 2 * 10**9, "system-node-critical": 2 * 10**9 + 1000}
 
 
+_ZERO_IS_UNSET = (
+    "targetPort",
+    "hostPort",
+    "periodSeconds",
+    "successThreshold",
+    "failureThreshold",
+    "timeoutSeconds",
+)
+
+
 def _tag(image: str) -> str:
-    return image.rpartition("/")[2].partition(":")[2] or "latest"
+    return image.rpartition("/")[2].partition("@")[0].partition(":")[2] or "latest" * (
+        "@" not in image
+    )
 
 
 def _fill(part: Any, **defaults: Any) -> None:
     for key, default in defaults.items():
-        if part.get(key) is None:
+        if part.get(key) is None or (part[key] == 0 and key in _ZERO_IS_UNSET):
             value = default(part) if callable(default) else default
             part.update({} if value is None else {key: copy_of(value)})
 
@@ -171,7 +190,8 @@ def priority_class(spec: Any, listed: Lister) -> Any:
     return next((each for each in classes.values() if each.get("globalDefault")), {"value": 0})
 
 
-def _qos_class(spec: Any) -> str:
+def qos_class(spec: Any) -> str:
+    """Return the QoS class of a pod spec."""
     amounts = [
         [at(each, f"resources.{side}.{name}", "0") for side in ("requests", "limits")]
         for each in ([spec] if "resources" in spec else containers_in(spec))
@@ -231,10 +251,12 @@ def _pod(pod: Any, old: Any, listed: Lister) -> None:
     labels = at(pod, "metadata.labels", {})
     for _, _, term in structs_in(pod) if labels else ():
         for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
-            for key in (each for each in term.get(field, ()) if each in labels):
+            for key in (
+                each for each in term.get(field, ()) if each in labels and "labelSelector" in term
+            ):
                 added = {"key": key, "operator": operator, "values": [labels[key]]}
                 term["labelSelector"].setdefault("matchExpressions", []).append(added)
-    pod["status"] = {"phase": "Pending", "qosClass": _qos_class(spec)}
+    pod["status"] = {"phase": "Pending", "qosClass": qos_class(spec)}
     if spec.get("schedulingGates"):
         gated = {"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"}
         pod["status"]["conditions"] = [
@@ -294,6 +316,10 @@ def _service(service: Any, old: Any, listed: Lister) -> None:
     settle(is_checked, healthCheckNodePort=was.get("healthCheckNodePort", ALLOCATED))
     affinity = {"clientIP": {"timeoutSeconds": 10800}}
     settle(spec["sessionAffinity"] == "ClientIP", sessionAffinityConfig=affinity)
+    if spec["sessionAffinity"] == "None":
+        spec.pop("sessionAffinityConfig", None)
+    if was and spec["type"] == "ExternalName":
+        spec.pop("internalTrafficPolicy", None)
     numbers = {each.get("name"): each.get("nodePort") for each in was.get("ports", ())}
     for port in spec.get("ports", ()):
         if has_node_ports and spec.get("allocateLoadBalancerNodePorts", True):
@@ -315,7 +341,8 @@ def _default_class(kind: str, listed: Lister) -> str | None:
 
 def _claim(claim: Any, old: Any, listed: Lister) -> None:
     if old is None:
-        _fill(claim["spec"], storageClassName=_default_class("StorageClass", listed))
+        if "volume.beta.kubernetes.io/storage-class" not in at(claim, "metadata.annotations", ()):
+            _fill(claim["spec"], storageClassName=_default_class("StorageClass", listed))
         claim["metadata"].setdefault("finalizers", []).append("kubernetes.io/pvc-protection")
 
 
@@ -340,6 +367,10 @@ def _node(node: Any, old: Any, listed: Lister) -> None:
 def _namespace(namespace: Any, old: Any, listed: Lister) -> None:
     metadata = namespace["metadata"]
     metadata.setdefault("labels", {})["kubernetes.io/metadata.name"] = metadata["name"]
+
+
+def _account(account: Any, old: Any, listed: Lister) -> None:
+    account["secrets"] = [{"name": each["name"]} for each in account.get("secrets", ())]
 
 
 def _secret(secret: Any, old: Any, listed: Lister) -> None:
@@ -369,4 +400,5 @@ _BY_KIND: Mapping[str, Callable[[Any, Any, Lister], None]] = {
     "ReplicationController": _labels_from_template,
     "Secret": _secret,
     "Service": _service,
+    "ServiceAccount": _account,
 }

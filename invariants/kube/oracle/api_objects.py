@@ -204,6 +204,8 @@ def differences(expected: Any, found: Any, field: Field, path: str = "") -> Iter
             if one or other or "/" not in type:
                 yield from differences(one, other, field_of(type, key), f"{path}.{key}")
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
+        if type.endswith("/MetricSpec"):  # autoscaling/v1 moves the CPU target to the end
+            field = Field(type, merge_key="type")
         if field.merge_key or "merge" in field.strategy:
             expected, found = (
                 sorted(items, key=lambda each: at(each, field.merge_key, each))

@@ -7,16 +7,30 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
+from functools import cache, reduce
 from typing import Any
 
-from wavetank.invariants.kube.oracle.api_defaults import containers_in
+from wavetank.invariants.kube.oracle.api_constraints import (
+    conflicts,
+    domain_of,
+    holds,
+    is_in,
+    values_at,
+)
+from wavetank.invariants.kube.oracle.api_custom import pruned_and_defaulted, schema_errors
+from wavetank.invariants.kube.oracle.api_defaults import containers_in, qos_class
 from wavetank.invariants.kube.oracle.api_objects import (
     amount,
     at,
     by_struct,
     differences,
+    field_of,
     structs_in,
+    type_of,
 )
+from wavetank.invariants.kube.oracle.field_changes import IMMUTABLE, SET_ONCE
+from wavetank.invariants.kube.oracle.pod_security import ENFORCE
+from wavetank.invariants.kube.oracle.update_rules import VALIDATED
 from wavetank.model.api.schema.openapi import Field, struct
 
 _SIGNED = re.compile(
@@ -38,146 +52,227 @@ _IDENTIFIERS = re.compile(
 """Strings whose format has no spaces."""
 
 _MAY_REPEAT = ("env", "ports", "hostAliases", "imagePullSecrets", "secrets", "variables")
-_LABEL_VALUE = re.compile(r"(\w([-\w.]{0,61}\w)?)?")
-_ZERO = (0, "0%")
-
-
-def _is_label_value(text: str) -> object:
-    return _LABEL_VALUE.fullmatch(text)
+_UNCHECKED_PATHS = re.compile(
+    r"nodeStageSecretRef|\.metric\.selector|Of\[|\.not\.|status\.allocation"
+)
+_LABEL_MAPS = ("labels", "matchLabels", "nodeSelector", "selector")
 
 
 def _is_unique(keys: list[Any]) -> bool:
     return len(set(map(str, keys))) == len(keys)
 
 
-def _is_ascending(part: Any, *keys: str) -> bool:
-    values = [part.get(key, 0) for key in keys]
-    return values == sorted(values)
+def _indexes(text: str) -> list[int]:
+    return [int(each) for each in re.findall(r"\d+", text)]
 
+
+def _is_increasing(values: list[int]) -> bool:
+    return values == sorted(set(values))
+
+
+def _host_ports(spec: Any) -> list[Any]:
+    ports = (each for each in values_at(spec, "containers.ports") if each.get("hostPort"))
+    return [[*map(each.get, ("hostPort", "protocol", "hostIP"))] for each in ports]
+
+
+def _selects_template(spec: Any) -> bool:
+    selector = at(spec, "selector", {})
+    wanted = selector.get("matchLabels", {} if "matchExpressions" in selector else selector)
+    labels = at(spec, "template.metadata.labels", {})
+    return wanted.items() <= labels.items() and {*values_at(selector, "matchExpressions.key")} <= {
+        *labels
+    }
+
+
+_SECRET_KEYS = {"tls": "tls.key", "ssh-auth": "ssh-privatekey", "dockercfg": ".dockercfg"}
+_NAME_FORMATS = {
+    **dict.fromkeys(("Namespace", "Service", "StatefulSet"), "label"),
+    **dict.fromkeys(("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding"), "segment"),
+    **dict.fromkeys(("PodDisruptionBudget", "CertificateSigningRequest", "Event"), "segment"),
+}
 
 _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
     "ObjectMeta": {
-        "labels are well-formed": lambda it: all(
-            map(_is_label_value, at(it, "labels", {}).values())
-        )
+        "ownerReferences have one controller": lambda it: (
+            sum(values_at(it, "ownerReferences.controller")) < 2
+        ),
+        "finalizers do not conflict": lambda it: (
+            {"orphan", "foregroundDeletion"} - {*at(it, "finalizers", ())}
+        ),
+        "annotations have well-formed keys": lambda it: all(
+            is_in("key", key.lower()) for key in at(it, "annotations", ())
+        ),
     },
     "PodSpec": {
         "containers have different names": lambda it: _is_unique(
             [e["name"] for e in containers_in(it)]
         ),
-        "nodeName excludes schedulingGates": lambda it: (
-            not (it.get("nodeName") and it.get("schedulingGates"))
-        ),
-        "initContainers have probes only as sidecars": lambda it: all(
-            "restartPolicy" in each or "startupProbe" not in each
-            for each in it.get("initContainers", ())
+        "containers have different host ports": lambda it: _is_unique(_host_ports(it)),
+        "resourceClaims has every used claim": lambda it: {
+            *values_at(it, "resourceClaims.name")
+        }.issuperset(values_at(it, "containers.resources.claims.name")),
+        "resources cover the containers": lambda it: all(
+            amount(most)
+            >= total(amount(e.get(name, 0)) for e in ({}, *values_at(it, f"containers.{path}")))
+            for path, total in (("resources.requests", sum), ("resources.limits", max))
+            for name, most in at(it, path, {}).items()
         ),
         "hostNetwork needs equal host and container ports": lambda it: all(
-            port.get("hostPort") in (None, port["containerPort"])
+            port.get("hostPort") in (None, 0, port["containerPort"])
             for each in it["containers"]
             if it.get("hostNetwork")
             for port in each.get("ports", ())
         ),
     },
+    "Namespace": {
+        "it is not Active while it is deleted": lambda it: (
+            at(it, "status.phase") != "Active" or not at(it, "metadata.deletionTimestamp")
+        ),
+        "its Pod Security level exists": lambda it: (
+            at(it, "metadata.labels", {}).get(ENFORCE)
+            in (None, "privileged", "baseline", "restricted")
+        ),
+    },
     "Pod": {
+        "ephemeral containers have new names and known targets": lambda it: all(
+            each["name"] not in names and each.get("targetContainerName") in names
+            for each in at(it, "spec.ephemeralContainers", ())
+            for names in [(None, *(e["name"] for e in containers_in(it["spec"])))]
+        ),
         "spec.volumes has every mounted volume": lambda it: {
-            e["name"] for e in at(it, "spec.volumes", ())
-        }.issuperset(
-            mount["name"] for e in containers_in(it["spec"]) for mount in e.get("volumeMounts", ())
+            *values_at(it, "spec.volumes.name")
+        }.issuperset(values_at(it, "spec.containers.volumeMounts.name")),
+    },
+    "ProjectedVolumeSource": {
+        "sources have different paths": lambda it: _is_unique(
+            [
+                p
+                for e in ("secret", "configMap", "downwardAPI")
+                for p in values_at(it, f"sources.{e}.items.path")
+            ]
+        )
+    },
+    "NodeSelectorRequirement": {
+        "values has one bound": lambda it: (
+            it["operator"] not in ("Gt", "Lt") or len(at(it, "values", ())) == 1
+        )
+    },
+    "PodDNSConfig": {
+        "lists are short": lambda it: (
+            not at(it, "nameservers", [])[3:] + at(it, "searches", [])[32:]
+        )
+    },
+    "PodAffinityTerm": {
+        "label keys differ": lambda it: _is_unique(
+            values_at(it, "matchLabelKeys") + values_at(it, "mismatchLabelKeys")
         )
     },
     "ResourceRequirements": {
+        "extended resources are whole and not overcommitted": lambda it: all(
+            amount(value) == amount(at(it, "limits", {}).get(name, -1)) and not amount(value) % 1000
+            for name, value in at(it, "requests", {}).items()
+            if re.match("hugepages-|(?!.*kubernetes.io/).*/", name)
+        ),
         "requests do not exceed limits": lambda it: all(
             amount(at(it, "requests", {}).get(name, 0)) <= amount(limit)
             for name, limit in at(it, "limits", {}).items()
-        )
+        ),
     },
-    "DeploymentSpec ReplicaSetSpec StatefulSetSpec DaemonSetSpec": {
-        "selector is set": lambda it: it.get("selector"),
-        "template has no deadline": lambda it: not at(it, "template.spec.activeDeadlineSeconds"),
+    "DeploymentSpec ReplicaSetSpec StatefulSetSpec DaemonSetSpec ReplicationControllerSpec JobSpec": {
+        "selector matches the template": _selects_template
     },
-    "DeploymentStrategy": {
-        "rollingUpdate needs that type": lambda it: it["type"] != "Recreate" or len(it) == 1
-    },
-    "RollingUpdateDeployment RollingUpdateDaemonSet": {
-        "maxSurge or maxUnavailable is positive": lambda it: set(it.values()) - set(_ZERO)
-    },
-    "RollingUpdateDaemonSet": {
-        "maxSurge or maxUnavailable is zero": lambda it: set(it.values()) & set(_ZERO)
-    },
-    "DeploymentStatus ReplicaSetStatus StatefulSetStatus": {
-        "readyReplicas is between availableReplicas and replicas": lambda it: _is_ascending(
-            it, "availableReplicas", "readyReplicas", "replicas"
-        )
-    },
-    "JobStatus": {"ready does not exceed active": lambda it: _is_ascending(it, "ready", "active")},
+    "Job": {"metadata.name fits a label": lambda it: len(at(it, "metadata.name")) <= 63},
     "JobSpec": {
-        "template does not restart always": lambda it: (
-            at(it, "template.spec.restartPolicy") != "Always"
-        ),
-        "completions is set if Indexed": lambda it: (
-            it.get("completionMode") != "Indexed" or "completions" in it
-        ),
-        "backoffLimitPerIndex needs Indexed": lambda it: (
-            it.get("completionMode") == "Indexed" or "backoffLimitPerIndex" not in it
-        ),
+        "succeededIndexes increase up to completions": lambda it: all(
+            _is_increasing([*_indexes(each), it["completions"]])
+            for each in values_at(it, "successPolicy.rules.succeededIndexes")
+        )
+    },
+    "PodFailurePolicyOnExitCodesRequirement": {
+        "values increase": lambda it: _is_increasing(it["values"])
     },
     "CronJob": {
         "metadata.name has at most 52 characters": lambda it: len(at(it, "metadata.name")) <= 52,
-        "spec.schedule names no time zone": lambda it: "TZ" not in at(it, "spec.schedule"),
-        "spec.timeZone is not Local": lambda it: at(it, "spec.timeZone") != "Local",
+        "spec.schedule has five fields": lambda it: re.fullmatch(
+            r"@.*|[^ =]+( \S+){4}", at(it, "spec.schedule")
+        ),
     },
-    "HorizontalPodAutoscalerSpec": {
-        "minReplicas does not exceed maxReplicas": lambda it: _is_ascending(
-            it, "minReplicas", "maxReplicas"
-        )
-    },
-    "PodDisruptionBudgetSpec": {
-        "minAvailable excludes maxUnavailable": lambda it: (
-            {"minAvailable", "maxUnavailable"} - set(it)
-        )
-    },
-    "PersistentVolumeClaimSpec": {
+    "PersistentVolumeClaimSpec PersistentVolumeSpec": {
         "accessModes has ReadWriteOncePod only alone": lambda it: (
             "ReadWriteOncePod" not in it["accessModes"] or len(it["accessModes"]) == 1
-        )
+        ),
+        "a volume has a source": lambda it: (
+            "capacity" not in it or {"csi", "hostPath", "local", "iscsi"} & {*it}
+        ),
+        "dataSource matches dataSourceRef": lambda it: (
+            len({str(it[e]) for e in it if "dataSource" in e}) < 2
+        ),
     },
-    "Service": {
-        "status.loadBalancer needs that type": lambda it: (
-            it["spec"]["type"] == "LoadBalancer" or not at(it, "status.loadBalancer")
+    "ServiceSpec EndpointSlice EndpointSubset": {
+        "ports have different names": lambda it: _is_unique(
+            [e.get("name") for e in at(it, "ports", ())]
         )
     },
     "ServiceSpec": {
-        "ports is set": lambda it: it.get("ports") or it.get("clusterIP") in (None, "None"),
-        "ipFamilyPolicy needs a cluster IP": lambda it: (
-            "clusterIP" in it or "ipFamilyPolicy" not in it
+        "ports differ": lambda it: _is_unique(
+            [(e["port"], e["protocol"]) for e in at(it, "ports", ())]
+        )
+    },
+    "EndpointSlice": {
+        "addresses are of the addressType": lambda it: all(
+            (":" in e) == (it["addressType"] == "IPv6")
+            for e in values_at(it, "endpoints.addresses")
+        )
+    },
+    "JSONSchemaProps": {
+        "default is valid": lambda it: (
+            "default" not in it
+            or not any(schema_errors(pruned_and_defaulted(it["default"], it), it))
         ),
-        "selector is well-formed": lambda it: all(
-            map(_is_label_value, at(it, "selector", {}).values())
+        "list keys are required or have defaults": lambda it: all(
+            key in at(it, "items.required", ()) or at(it, f"items.properties.{key}.default")
+            for key in it.get("x-kubernetes-list-map-keys", ())
         ),
-        "clusterIP None needs the type ClusterIP": lambda it: (
-            it["type"] == "ClusterIP" or it.get("clusterIP") != "None"
+    },
+    "NodeSpec": {
+        "taints differ": lambda it: _is_unique(
+            [(e["key"], e["effect"]) for e in it.get("taints", ())]
+        )
+    },
+    "ConfigMap Secret": {
+        "data has well-formed keys": lambda it: all(is_in("file", e) for e in at(it, "data", ())),
+        "binaryData has other keys": lambda it: _is_unique(
+            [*at(it, "data", ()), *at(it, "binaryData", ())]
         ),
-        "externalTrafficPolicy needs external access": lambda it: (
-            it["type"] in ("NodePort", "LoadBalancer")
-            or "externalIPs" in it
-            or "externalTrafficPolicy" not in it
-        ),
-        "externalIPs are not loopback": lambda it: all(
-            e[:4] != "127." for e in it.get("externalIPs", ())
-        ),
-        "ports of a ClusterIP Service have no nodePort": lambda it: (
-            it["type"] != "ClusterIP" or all("nodePort" not in e for e in it.get("ports", ()))
-        ),
-        "ports have different names": lambda it: _is_unique(
-            [e.get("name") for e in it.get("ports", ())]
+        "data has the key of the type": lambda it: (
+            _SECRET_KEYS.get(at(it, "type", "").partition("/")[2]) in (None, *at(it, "data", ()))
         ),
     },
 }
 _RULES = by_struct(_BY_GROUP)
 
 
-def _field_error(name: str, field: Field, value: Any) -> str:
+@cache
+def _is_unchecked(name: str) -> bool:
+    """Return whether Kubernetes or the model accepts any value in a ``Struct.field``."""
+    pattern = (
+        r"\w*Metric\w*Status\..*|\w+\.(conditions|terminatingReplicas|currentCPU\w+)"
+        r"|NodeAddress.type|P\w+Status.phase|\w*(Pod|Budget|Policy|Autoscaler)Status.observedGeneration"
+    )
+    return bool(re.fullmatch(pattern, name))
+
+
+def field_error(name: str, field: Field, value: Any) -> str:
+    """Say why a value is invalid for a ``Struct.field`` in any object, or return ""."""
+    if _is_unchecked(name):
+        return ""
+    if domain := domain_of(name):
+        is_good = all(
+            is_in(domain, each) for each in (value if isinstance(value, list) else [value])
+        )
+        return "" if is_good or value == "" else f"is not a valid {domain}"
+    if not value:
+        return ""
     if field.type == "string":
         is_wrong = (
             value not in field.values
@@ -185,14 +280,19 @@ def _field_error(name: str, field: Field, value: Any) -> str:
             else " " in value and _IDENTIFIERS.fullmatch(name)
         )
         return "is malformed" if is_wrong else ""
+    if field.type == "intstr" and str(value)[-1] == "%":
+        return "exceeds 100%" * (
+            int(value[:-1]) > 100 and name != "RollingUpdateDeployment.maxSurge"
+        )
     if field.type in ("int32", "int64", "intstr", "quantity", "{}quantity"):
         is_negative = any(
             str(e)[0] == "-" for e in (value.values() if field.type[0] == "{" else [value])
         )
         return "is negative" if is_negative and not _SIGNED.fullmatch(name) else ""
-    if field.type == "meta/v1/LabelSelector" and name not in _UNCHECKED_SELECTORS:
-        values = (v for each in value.get("matchExpressions", ()) for v in each.get("values", ()))
-        return "" if all(map(_is_label_value, values)) else "has a malformed label value"
+    if field.type == "{}string" and name.endswith(_LABEL_MAPS):
+        return "has a malformed label" * (
+            not all(is_in("key", k) and is_in("value", v) for k, v in value.items())
+        )
     if field.list_keys and name.partition(".")[2] not in _MAY_REPEAT:
         return (
             "" if _is_unique([[*map(e.get, field.list_keys)] for e in value]) else "repeats a key"
@@ -200,56 +300,101 @@ def _field_error(name: str, field: Field, value: Any) -> str:
     return ""
 
 
-_UNCHECKED_SELECTORS = ("MetricIdentifier.selector", "JobSpec.selector")
-
-
 def object_errors(obj: Any) -> Iterator[str]:
     """Describe each rule that an object breaks."""
+    if not is_in(_NAME_FORMATS.get(obj["kind"], "subdomain"), at(obj, "metadata.name")):
+        yield "metadata.name is malformed"
     for type, path, part in structs_in(obj):
+        if _UNCHECKED_PATHS.search(path):
+            continue
         name, fields = type.rpartition("/")[2], struct(type)
         for key, value in part.items():
             if (
-                value
+                value is not None
                 and key in fields
-                and (why := _field_error(f"{name}.{key}", fields[key], value))
+                and (why := field_error(f"{name}.{key}", fields[key], value))
             ):
                 yield f"{path}{key} {why}"
-        for rule, holds in _RULES.get(name, {}).items():
-            if not holds(part):
+        for conditions in conflicts().get(name, ()):
+            if holds(conditions[0], part) and all(holds(each, part) for each in conditions[1:]):
+                yield f"{path[:-1] or 'the object'} must not have {' and '.join(conditions)}"
+        for rule, is_kept in _RULES.get(name, {}).items():
+            if not is_kept(part):
                 yield f"it must hold that {path}{rule}"
 
 
-_IMMUTABLE = {
-    "Deployment": "spec.selector",
-    "Job": "spec.selector spec.managedBy spec.completionMode",
-    "StatefulSet": "spec.selector spec.serviceName spec.podManagementPolicy",
-    "Pod": "status.qosClass",
-    "PriorityClass": "value",
-    "Secret": "type",
-    "StorageClass": "provisioner",
+def _fixed_paths(rules: Any, old: Any, prefix: str = "") -> Iterator[str]:
+    for key, rule in rules.items():
+        if isinstance(rule, Mapping):
+            yield from _fixed_paths(rule, old, f"{prefix}{key}.")
+        elif rule is IMMUTABLE or (rule is SET_ONCE and at(old, prefix + key) is not None):
+            yield prefix + key
+
+
+_ALSO_FIXED: Mapping[str, Any] = {
+    "Pod": {"status.qosClass": IMMUTABLE},
+    "Node": {"spec.podCIDR": SET_ONCE},
+    "PersistentVolume": {
+        "spec.volumeMode": IMMUTABLE,
+        "spec.nodeAffinity": SET_ONCE,
+        "spec.iscsi": IMMUTABLE,
+    },
+    "ResourceQuota": {"spec.scopes": IMMUTABLE},
 }
-_SET_ONCE = ("spec.providerID", "spec.storageClassName")
+_NEVER_REPLACED = (
+    "spec.clusterIP",
+    "spec.healthCheckNodePort",
+    "spec.loadBalancerClass",
+    "status.allocation",
+)
 
 
 def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
     """Describe each rule that the change from ``old`` to ``new`` breaks."""
-    fixed = [*_IMMUTABLE.get(new["kind"], "").split(), *(e for e in _SET_ONCE if at(old, e))]
-    for path in fixed + ["data", "immutable"] * old.get("immutable", False):
-        if (at(old, path) or None) != (at(new, path) or None):
+    kind = new["kind"]
+    fixed = [*_fixed_paths({**VALIDATED.get(kind, {}), **_ALSO_FIXED.get(kind, {})}, old)]
+    fixed += (each for each in _NEVER_REPLACED if at(old, each) and at(new, each))
+    if at(old, "spec.type") == at(new, "spec.type") == "LoadBalancer":
+        fixed.append("spec.loadBalancerClass")
+    if new["apiVersion"] == "events.k8s.io/v1":
+        fixed += sorted({*old, *new} - {"metadata", "series"})
+    for path in fixed + ["data", "binaryData", "immutable"] * old.get("immutable", False):
+        field = reduce(lambda f, key: field_of(f.type, key), path.split("."), Field(type_of(new)))
+        if any(differences(at(old, path) or None, at(new, path) or None, field)):
             yield f"{path} is immutable"
+    if at(new, "status.collisionCount", 0) < at(old, "status.collisionCount", 0):
+        yield "status.collisionCount never decreases"
     was, now = (set(at(each, "metadata.finalizers", ())) for each in (old, new))
     if now - was and at(old, "metadata.deletionTimestamp"):
         yield "a terminating object gets no new finalizer"
     if new["kind"] == "Pod":
-        yield from _pod_update(old["spec"], new["spec"], subresource)
+        check = _pod_resize if subresource == "resize" else _pod_update
+        yield from check(old["spec"], new["spec"], subresource)
         is_mirror = "kubernetes.io/config.mirror" in at(old, "metadata.annotations", ())
-        if is_mirror and subresource == "ephemeralcontainers":
-            yield "a static pod gets no ephemeral containers"
+        if is_mirror and subresource not in ("", "status"):
+            yield f"a static pod has no subresource {subresource}"
+        policy = old["spec"]["restartPolicy"]
+        for states in zip(
+            *(values_at(e, "status.containerStatuses.state") for e in (old, new)), strict=False
+        ):
+            code, later = (at(each, "terminated.exitCode") for each in states)
+            if (
+                code is not None
+                and later is None
+                and policy in ("Never", "OnFailure")[: 1 if code else 2]
+            ):
+                yield "a container that has finished stays terminated"
+    elif kind == "CustomResourceDefinition":
+        if {*at(old, "status.storedVersions", ())} - {*values_at(new, "spec.versions.name")}:
+            yield "a version in which objects were stored remains"
     elif new["kind"] == "Job":
         yield from _job_update(old, new)
     elif new["kind"] == "PersistentVolumeClaim":
         size, wanted = (amount(at(each, "spec.resources.requests.storage")) for each in (old, new))
-        if size != wanted and old["status"]["phase"] != "Bound":
+        is_modified = (
+            size != wanted or len({at(e, "spec.volumeAttributesClassName") for e in (old, new)}) > 1
+        )
+        if is_modified and at(old, "status.phase") != "Bound":
             yield "only a bound claim can be resized"
         elif size > wanted <= amount(at(old, "status.capacity.storage", 0)):
             yield "a claim cannot shrink to its capacity or below"
@@ -263,14 +408,37 @@ def _changed_fields(old: Any, new: Any) -> set[str]:
     }
 
 
+def _pod_resize(old: Any, new: Any, subresource: str) -> Iterator[str]:
+    if qos_class(old) != qos_class(new) or at(old, "os.name") == "windows":
+        yield f"a {subresource} keeps the QoS class, and needs Linux"
+    for was, now in zip(containers_in(old), containers_in(new), strict=True):
+        is_running = was in old["containers"] or was.get("restartPolicy") == "Always"
+        for each in differences(was, now, Field("core/v1/Container")):
+            if not is_running or not re.match(r"resources\.\w+\.(cpu|memory) is '", each):
+                yield f"only the CPU and memory of running containers change, but {each}"
+
+
+def _is_affinity_narrowed(old: Any, new: Any) -> bool:
+    path = "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
+    was, now = ([e["matchExpressions"] for e in at(each, path, ())] for each in (old, new))
+    return not was or (
+        len(was) == len(now) and all(b[: len(a)] == a for a, b in zip(was, now, strict=True))
+    )
+
+
 def _pod_update(old: Any, new: Any, subresource: str) -> Iterator[str]:
     def keeps(key: str, part: Any, whole: Any) -> bool:
-        return all(each in whole.get(key, ()) for each in part.get(key, ()))
+        some, rest = (
+            [e | {"tolerationSeconds": 0} for e in at(each, key, ())] for each in (part, whole)
+        )
+        return all(each in rest for each in some)
 
     was, now = (each.get("activeDeadlineSeconds", 2**63) for each in (old, new))
     is_narrowed = at(old, "nodeSelector", {}).items() <= at(new, "nodeSelector", {}).items()
     allowed = {
         "containers.image": True,
+        "initContainers.image": True,
+        "affinity": "schedulingGates" in old and _is_affinity_narrowed(old, new),
         "activeDeadlineSeconds": now < was,
         "tolerations": keeps("tolerations", old, new),
         "schedulingGates": keeps("schedulingGates", new, old),
@@ -302,8 +470,11 @@ def _job_update(old: Any, new: Any) -> Iterator[str]:
     for path in sorted(_changed_fields(at(old, "spec.template.spec"), spec["template"]["spec"])):
         if not path.startswith(directives):
             yield f"spec.template.spec.{path} is immutable"
-    if at(new, "status.failed", 0) < at(old, "status.failed", 0):
-        yield "status.failed never decreases"
+    if not is_idle and at(old, "spec.template.metadata") != at(spec, "template.metadata"):
+        yield "spec.template.metadata is immutable"
+    for path in ("status.failed", "status.succeeded")[: 1 if is_elastic else 2]:
+        if at(new, path, 0) < at(old, path, 0):
+            yield f"{path} never decreases"
     may_restart = spec.get("suspend") or suspended == ["True", "False"]
     if started not in (None, at(new, "status.startTime")) and not may_restart:
         yield "status.startTime changes only if the Job is suspended or resumes"

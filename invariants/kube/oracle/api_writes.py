@@ -10,20 +10,24 @@ from functools import cached_property
 from typing import Any
 from urllib.parse import parse_qsl
 
+from wavetank.invariants.kube.oracle.api_admission import (
+    class_denials,
+    limit_denials,
+    quota_denials,
+    security_denials,
+)
+from wavetank.invariants.kube.oracle.api_constraints import holds
 from wavetank.invariants.kube.oracle.api_custom import (
+    HAS_STATUS,
     custom_schema,
     pruned_and_defaulted,
     schema_errors,
 )
 from wavetank.invariants.kube.oracle.api_defaults import (
     add_default_tolerations,
-    container_limits,
-    containers_in,
     defaulted,
-    priority_class,
 )
 from wavetank.invariants.kube.oracle.api_objects import (
-    amount,
     applied,
     at,
     json_patched,
@@ -34,12 +38,9 @@ from wavetank.invariants.kube.oracle.api_objects import (
     type_of,
 )
 from wavetank.invariants.kube.oracle.api_validation import object_errors, update_errors
-from wavetank.invariants.kube.oracle.pod_security import is_rejected_in
 from wavetank.invariants.selection import selector_matches
-from wavetank.model.api.codec import decode
 from wavetank.model.api.json_text import json_value
 from wavetank.model.api.objects import encode_object
-from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.schema.openapi import struct
 from wavetank.model.api.wire import thaw
 from wavetank.model.cluster.api_requests import Exchanged
@@ -48,6 +49,20 @@ from wavetank.model.same import once
 
 _BUILT_IN_NAMESPACES = ("", "default", "kube-system")
 _CREATED_BY_PUT = ("Service", "Endpoints", "Event", "Lease", "LimitRange")
+
+_BAD_OPTIONS = (
+    "resourceVersionMatch !resourceVersion !watch",
+    "resourceVersionMatch=Exact resourceVersion=0",
+    "resourceVersionMatch watch !sendInitialEvents",
+    "sendInitialEvents !watch",
+    "sendInitialEvents !resourceVersionMatch=NotOlderThan",
+    "dryRun !dryRun=All",
+    "fieldValidation !fieldValidation=Ignore|Warn|Strict",
+    "force !patch=apply",
+    "patch=apply !fieldManager",
+    "orphanDependents propagationPolicy",
+    "propagationPolicy !propagationPolicy=Orphan|Background|Foreground",
+)
 
 Rejections = Iterator[tuple[int, str]]
 
@@ -107,10 +122,24 @@ class Exchange:
         is_custom = not type_of(obj)
         if part == "status":
             obj = self.old | {key: obj.get(key) for key in ("status", "metadata")[: 2 - is_custom]}
+            if key := {"Pod": "ownerReferences", "Deployment": "labels"}.get(obj["kind"]):
+                obj["metadata"] = obj["metadata"] | {key: at(old, f"metadata.{key}")}
+        elif part == "resize":
+            sizes = {
+                key: [
+                    was | {"resources": now["resources"]}
+                    for was, now in zip(at(old, f"spec.{key}"), obj["spec"][key], strict=True)
+                ]
+                for key in ("containers", "initContainers")
+                if key in obj["spec"]
+            }
+            obj = merge_patched(old, {"spec": sizes})
         elif part:
             key = "replicas" if part == "scale" else "ephemeralContainers"
             obj = merge_patched(old, {"spec": {key: obj["spec"].get(key)}})
-        elif old or obj["kind"] != "Node":
+        elif (old or obj["kind"] != "Node") and (
+            not is_custom or custom_schema(obj, self.listed)[HAS_STATUS]
+        ):
             obj = obj | {"status": at(old, "status")}
         if is_custom:
             return pruned_and_defaulted(obj, custom_schema(obj, self.listed))
@@ -118,6 +147,13 @@ class Exchange:
         if old and obj["kind"] == "Pod" and not part:
             add_default_tolerations(obj["spec"])
         return obj
+
+    def option_rejections(self) -> Rejections:
+        """Yield (status code, reason) for options that do not go together."""
+        options = {**self.query, **(self.options or {}), "patch": self.sent.type}
+        for each in _BAD_OPTIONS:
+            if all(holds(condition, options) for condition in each.split()):
+                yield 422, f"the options must not have {each}"
 
     def rejections(self) -> Rejections:
         """Yield (status code, reason) for each reason to reject a request for one object."""
@@ -143,11 +179,30 @@ class Exchange:
 
     def _budget_rejections(self) -> Rejections:
         pod = self.old
-        if pod["status"]["phase"] == "Running" and not at(pod, "metadata.deletionTimestamp"):
-            for budget in self.plane.objects("PodDisruptionBudget"):
-                is_covered = selector_matches(budget.spec.selector, at(pod, "metadata.labels", {}))
-                if is_covered and not budget.status.disruptions_allowed:
-                    yield 429, "the pod's budget allows no disruption"
+        if pod["status"]["phase"] != "Running" or at(pod, "metadata.deletionTimestamp"):
+            return
+        labels, is_ready = (
+            at(pod, "metadata.labels", {}),
+            any(
+                (e["type"], e["status"]) == ("Ready", "True")
+                for e in at(pod, "status.conditions", ())
+            ),
+        )
+        budgets = [
+            e
+            for e in self.plane.objects("PodDisruptionBudget")
+            if selector_matches(e.spec.selector, labels)
+        ]
+        if budgets[1:]:
+            yield 500, "the pod has several budgets"
+        for budget in budgets:
+            status, policy = budget.status, budget.spec.rest.get("unhealthyPodEvictionPolicy")
+            is_spare = (
+                policy == "AlwaysAllow" or status.current_healthy >= status.desired_healthy > 0
+            )
+            is_stale = status.observed_generation < budget.metadata.generation
+            if (is_ready or not is_spare) and (is_stale or not status.disruptions_allowed):
+                yield 429, "the pod's budget allows no disruption"
 
     def _object_rejections(self) -> Rejections:
         if self.requested is None:
@@ -166,15 +221,11 @@ class Exchange:
                     yield 422 if self.sent.type else 400, f"{prefix}{key} is unknown"
         obj, old = self.expected, self.old
         yield from ((422, why) for why in object_errors(obj))
+        yield from ((403, why) for why in self._denials(None if self.is_create else old))
         if self.is_create or old is None:
             yield from self._creation_rejections(obj)
             return
         yield from ((422, why) for why in update_errors(old, obj, self.sent.subresource))
-        size = "spec.resources.requests.storage"
-        if amount(at(obj, size, 0)) > amount(at(old, size, 0)):
-            storage_class = self.listed("StorageClass").get(at(old, "spec.storageClassName"))
-            if not at(storage_class, "allowVolumeExpansion"):
-                yield 403, "the claim's class allows no expansion"
         is_careful = self.sent.type == "apply" and "force" not in self.query
         for path in sorted(owned_paths(old, self.manager)[1]) if is_careful else ():
             value = owned_value(self.body, path)
@@ -191,36 +242,33 @@ class Exchange:
                 yield 404, "the namespace does not exist"
             elif at(namespace, "metadata.deletionTimestamp"):
                 yield 403, "the namespace is terminating"
-        if obj["kind"] == "Pod":
-            yield from ((403, why) for why in self._pod_denials(obj["spec"]))
-        elif obj["kind"] == "Service":
-            if any(node_ports(obj) & node_ports(e) for e in self.listed("Service").values()):
-                yield 422, "the node port is allocated"
-        elif obj.get("globalDefault") and priority_class({}, self.listed).get("globalDefault"):
-            yield 403, "another PriorityClass is the default"
+        if at(obj, "spec.ephemeralContainers"):
+            yield 422, "a new pod has no ephemeral containers"
+        legacy = at(obj, "metadata.annotations", {}).get("kubernetes.io/ingress.class")
+        if legacy and at(obj, "spec.ingressClassName", legacy) != legacy:
+            yield 422, "the Ingress names two classes"
+        for other in self.listed("Service").values() if obj["kind"] == "Service" else ():
+            is_taken = at(obj, "spec.clusterIP") in {*at(other, "spec.clusterIPs", ())} - {"None"}
+            if is_taken or node_ports(obj) & node_ports(other):
+                yield 422, "the cluster IP or node port is allocated"
 
-    def _pod_denials(self, spec: Any) -> Iterator[str]:
-        if at(priority_class(spec, self.listed), "value", "") != spec.get("priority"):
-            yield "the priority is not that of an existing PriorityClass"
-        if name := spec.get("runtimeClassName"):
-            runtime = self.listed("RuntimeClass").get(name)
-            if (
-                not runtime
-                or at(runtime, "scheduling.nodeSelector", {}).items() - spec["nodeSelector"].items()
-            ):
-                yield "the RuntimeClass is missing, or conflicts with the node selector"
-        for item in container_limits(self.listed):
-            for resources in (each["resources"] for each in containers_in(spec)):
-                for name, value in (*resources["requests"].items(), *resources["limits"].items()):
-                    low, high = (
-                        amount(at(item, key, {}).get(name, value)) for key in ("min", "max")
-                    )
-                    if not low <= amount(value) <= high:
-                        yield f"{name} is outside a LimitRange"
-        if self.namespace not in _BUILT_IN_NAMESPACES and is_rejected_in(
-            self.plane, decode(PodSpec, {"securityContext": {}} | spec), self.namespace
-        ):
-            yield "the pod violates the namespace's Pod Security level"
+    def _denials(self, old: Any) -> Iterator[str]:
+        obj, part = self.expected, self.sent.subresource
+        if part == "status":
+            return
+        yield from class_denials(obj, old, self.listed)
+        if obj["kind"] == "Pod":
+            namespace = self.listed("Namespace").get(self.namespace)
+            yield from security_denials(obj, old, namespace, self.plane.config.release)
+        is_sized = not old or part == "resize" or obj["kind"] != "Pod"
+        if is_sized and not at(old, "metadata.deletionTimestamp"):
+            yield from limit_denials(obj, self.listed)
+        if self.plane.objects("ResourceQuota"):
+            sent = merge_patched(
+                obj if obj["kind"] != "Service" else self.requested,
+                {"metadata": {"namespace": self.namespace}, "status": at(old, "status")},
+            )
+            yield from quota_denials(sent, old, self.plane)
 
 
 def node_ports(service: Any) -> set[int]:

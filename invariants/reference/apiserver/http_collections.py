@@ -32,10 +32,8 @@ def _is_selected(obj: Any, query: Mapping[str, str]) -> bool:
         if matches == bool(absent or sign == "!=" or word == "notin"):
             return False
     for _, path, sign, value, _, _ in _TERM.findall(query.get("fieldSelector", "")):
-        unset = False if value in ("true", "false") else ""
-        if (at(obj, path, unset) == {"true": True, "false": False}.get(value, value)) != (
-            sign == "="
-        ):
+        found = at(obj, path, {"false": False, "0": 0}.get(value, ""))
+        if ((found if isinstance(found, str) else str(found).lower()) == value) != (sign == "="):
             return False
     return True
 
@@ -53,7 +51,13 @@ def _prefix(it: Exchange) -> str:
 
 
 def _is_collection_read(it: Exchange) -> bool:
-    return it.sent.method == "GET" and not it.sent.name and it.is_predictable and bool(it.old)
+    return (
+        it.sent.method == "GET"
+        and not it.sent.name
+        and it.is_predictable
+        and bool(it.old)
+        and not any(it.option_rejections())
+    )
 
 
 @transition(
@@ -139,7 +143,8 @@ def _deletion_state(obj: Any) -> tuple[int | None, list[str]] | None:
 
 def _after_deletion(obj: Any, kind: str, options: Any) -> tuple[int | None, list[str]] | None:
     grace, finalizers = _deletion_state(obj) or (None, [])
-    policy = at(options, "propagationPolicy")
+    legacy = {True: "Orphan", False: "Background"}.get(at(options, "orphanDependents"))
+    policy = at(options, "propagationPolicy", legacy)
     if policy or (kind in ("Job", "ReplicationController") and not finalizers):
         added = _FINALIZERS.get(policy or "Orphan")
         finalizers = [e for e in finalizers if e not in _FINALIZERS.values()] + (
@@ -175,6 +180,7 @@ def deletion_follows_its_options(
         or it.is_dry_run
         or not it.is_predictable
         or not it.old
+        or it.old["kind"] == "CustomResourceDefinition"  # its controller acts within the request
         or (it.sent.name and not it.is_accepted)
     ):
         return

@@ -6,6 +6,7 @@ generated sessions meet (``KubeConfig.requests``).
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -14,16 +15,18 @@ from wavetank.invariants.kube.oracle.api_defaults import add_default_tolerations
 from wavetank.invariants.kube.oracle.api_objects import (
     at,
     differences,
+    field_of,
     merge_patched,
     owned_paths,
     owned_value,
     type_of,
 )
 from wavetank.invariants.kube.oracle.api_validation import object_errors
+from wavetank.invariants.kube.oracle.api_warnings import questionable_fields
 from wavetank.invariants.kube.oracle.api_writes import Exchange, exchange_of, node_ports
 from wavetank.invariants.kube.oracle.state import has_http_requests
 from wavetank.model.api.objects import encode_object
-from wavetank.model.api.schema.openapi import Field
+from wavetank.model.api.schema.openapi import Field, struct
 from wavetank.model.api.wire import thaw
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
@@ -69,10 +72,18 @@ def apiserver_rejects_exactly_invalid_requests(
     """A request fails if and only if a precondition, validation or admission forbids it."""
     it = exchange_of(observed[0], before)
     if not it.is_predictable:
+        if (
+            it.seen.code >= 500
+            and it.is_create
+            and not at(it.body, "metadata.resourceVersion")
+            and not it.listed("ValidatingWebhookConfiguration")
+            | it.listed("MutatingWebhookConfiguration")
+        ):
+            yield f"{it.seen.sentence()}: {it.response.get('message')}"
         is_object = it.is_accepted and it.sends_object and not it.sent.subresource
         reasons = [(422, why) for why in object_errors(it.response)] if is_object else []
     else:
-        reasons = list(it.rejections()) if it.sent.name else []
+        reasons = [*it.option_rejections(), *(it.rejections() if it.sent.name else ())]
         if it.sent.name and not it.is_accepted and not reasons:
             yield f"{it.seen.sentence()}, although it is valid: {it.response.get('message')}"
     if reasons and it.seen.code not in dict(reasons):
@@ -115,7 +126,9 @@ def write_stores_requested_fields_and_defaults(
     elif it.sends_object and it.requested is not None:
         expected, found = (_without_derived(each, it) for each in (it.expected, it.response))
         errors += (*_content_differences(expected, found), *_metadata_errors(it))
-    if it.sent.type == "merge" and list(it.body) == ["metadata"]:  # in any version of the kind
+    if (
+        it.sent.type == "merge" and list(it.body) == ["metadata"] and type_of(it.old)
+    ):  # in any version of the kind
         for event in after.store.events_after(before.store.revision):
             if event.previous and event.current.value.kind == it.old["kind"]:
                 was, now = (encode_object(each.value) for each in (event.previous, event.current))
@@ -138,6 +151,27 @@ def _without_derived(obj: Any, it: Exchange) -> Any:
     return merge_patched(obj, {"status": {"conditions": kept}})
 
 
+def _update_ownership_errors(it: Exchange) -> Iterator[str]:
+    """A manager takes over the top-level fields that its merge patch changes, and no others."""
+    part = it.sent.subresource or "spec"
+    if (
+        it.sent.type != "merge"
+        or part not in ("spec", "status")
+        or not at(it.old, "metadata.managedFields")
+    ):
+        return
+    manager = (it.query.get("fieldManager", "kubectl"), "Update", it.sent.subresource)
+    own, foreign = owned_paths(it.response, manager)
+    for key, value in at(it.body, part, {}).items():
+        path = (f"f:{part}", f"f:{key}")
+        is_changed = value == owned_value(it.response, path) != owned_value(it.old, path)
+        if value and is_changed and isinstance(value, str | int) and path not in own - foreign:
+            yield f"the manager is not the only owner of {part}.{key}, which it changed"
+    ignored = "f:spec" if part == "status" else "f:status"
+    if type_of(it.old) and any(each[0] == ignored for each in own):
+        yield f"the manager owns fields of {ignored[2:]}, which it cannot write"
+
+
 def _metadata_errors(it: Exchange) -> Iterator[str]:
     metadata = it.response["metadata"]
     for key in ("uid", "deletionTimestamp") if it.is_create else ():
@@ -149,7 +183,22 @@ def _metadata_errors(it: Exchange) -> Iterator[str]:
         and "spec" in it.response
     ):
         yield from differences(1, metadata.get("generation"), Field(""), ".metadata.generation")
+    if (
+        it.old
+        and not it.is_create
+        and (was := at(it.old, "metadata.generation"))
+        and "spec" in it.old
+    ):
+        parts = ["spec", "metadata.annotations"][
+            : 1 + (it.old["kind"] == "Deployment" and not it.sent.subresource)
+        ]
+        if type_of(it.old):
+            is_new = any(at(it.old, each) != at(it.response, each) for each in parts)
+            yield from differences(
+                was + is_new, metadata.get("generation"), Field(""), ".metadata.generation"
+            )
     if it.sent.type != "apply":
+        yield from _update_ownership_errors(it)
         return
     own = owned_paths(it.response, it.manager)[0]
     for path in sorted(own):
@@ -165,12 +214,16 @@ def _metadata_errors(it: Exchange) -> Iterator[str]:
 def dry_run_rejected_and_noop_requests_store_nothing(
     before: ControlPlane, action: Action, after: ControlPlane, observed: Observed
 ) -> Iterator[str]:
-    """A dry run, a rejected request and an update that changes nothing leave etcd as it is."""
+    """A dry run, a rejected request and an update that changes nothing leave etcd as it is.
+
+    A quota stays charged for an object whose name turns out to be taken.
+    """
     it = exchange_of(observed[0], before)
+    kept = (*_ALLOCATIONS, *["ResourceQuota"] * (it.is_create and it.seen.code == 409))
     changed = [
         each.key
         for each in after.store.events_after(before.store.revision)
-        if it.is_accepted or each.current.value.kind not in _ALLOCATIONS
+        if it.is_accepted or each.current.value.kind not in kept
     ]
     if not changed:
         return
@@ -235,3 +288,23 @@ def service_allocations_match_services(
             f"after {observed[0].sentence()}, Services use {used} cluster IPs and node ports, "
             f"but {allocated} are allocated"
         )
+
+
+@transition("kube", source="pkg/api/pod/warnings.go", sees=(Exchanged,), needs=has_http_requests)
+def warnings_name_questionable_fields(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: Observed
+) -> Iterator[str]:
+    """A write warns about unknown fields, and about exactly the questionable ones of a pod spec."""
+    it = exchange_of(observed[0], before)
+    if not it.is_accepted or not it.is_predictable or not it.sends_object or it.sent.subresource:
+        return
+    warnings, obj = it.seen.warnings, it.response
+    if (type := field_of(type_of(obj), "spec").type) and isinstance(it.body, dict):
+        for key in sorted(at(it.body, "spec", {}).keys() - struct(type).keys()):
+            if (f"spec.{key}" in warnings) == (it.query.get("fieldValidation") == "Ignore"):
+                yield f"{it.seen.sentence()} with the warnings [{warnings}]; spec.{key} is unknown"
+    is_new = at(it.old, "metadata.generation") != at(obj, "metadata.generation")
+    if type and is_new and (obj["kind"] != "Pod" or not it.old):
+        found = set(re.findall(r'299 - "(spec\.[^ ]+): ', warnings))
+        for path in sorted(found ^ set(questionable_fields(obj))):
+            yield f"{it.seen.sentence()} with {'a needless' if path in found else 'no'} warning about {path}"

@@ -1,8 +1,9 @@
 """Clusters without nodes, in which a user sends a session of HTTP requests to the API server.
 
 A session is either written in ``sessions.yaml``, or derived from the sample objects: ``kinds-N``
-takes each through its life cycle, ``mistakes-N`` makes one mistake in each of their fields, and
-``updates`` changes each field of their specs. Sessions hold no expected results.
+takes each through its life cycle and updates its fields, and ``fields-N`` creates their variants
+(``probes``). ``schemas`` tries each keyword of a custom resource's schema. Sessions hold no
+expected results.
 """
 
 from __future__ import annotations
@@ -12,10 +13,28 @@ from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import Any, TypeAlias
 
+from wavetank.generation.api.probes import (
+    Probe,
+    changed,
+    field_probes,
+    is_dependent,
+    is_gated,
+    other_value,
+    packed,
+    qualified,
+    sample_objects,
+)
 from wavetank.generation.api.samples import sample_file, samples
-from wavetank.invariants.kube.oracle.api_objects import field_of, merge_patched, structs_in, type_of
+from wavetank.invariants.kube.oracle.api_defaults import defaulted
+from wavetank.invariants.kube.oracle.api_objects import (
+    at,
+    field_of,
+    merge_patched,
+    type_of,
+)
+from wavetank.invariants.kube.oracle.api_validation import object_errors, update_errors
 from wavetank.model.api.rows import KINDS
-from wavetank.model.api.schema.openapi import Field, struct
+from wavetank.model.api.schema.openapi import struct, struct_of
 from wavetank.model.apiserver.requests import PATCH_TYPES
 from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.cluster.config import KubeConfig
@@ -46,8 +65,8 @@ _IDLE_CONTROLLER = "cordon-taint-controller"
 
 def session_names() -> list[str]:
     """Return the names of all sessions."""
-    derived = [f"{name}-{part}" for name in ("kinds", "mistakes") for part in range(PARTS)]
-    return [*sample_file("sessions")["sessions"], *derived, "updates"]
+    derived = [f"{name}-{part}" for name in ("kinds", "fields") for part in range(PARTS)]
+    return [*sample_file("sessions")["sessions"], "schemas", *derived]
 
 
 @cache
@@ -55,12 +74,13 @@ def session_config(name: str) -> KubeConfig:
     """Return the cluster of a session. That of an unknown session has no requests."""
     written, (family, _, part) = sample_file("sessions"), name.partition("-")
     steps = [step for each in written["sessions"].get(name, ()) for step in each.items()]
-    if name == "updates":
-        steps = list(_updates())
+    if name == "schemas":
+        steps = list(_schema_steps())
     elif not steps and name in session_names():
-        by_object = _mistakes() if family == "mistakes" else _life_cycles()
-        steps = [step for each in by_object[int(part) :: PARTS] for step in each]
-    requests = tuple(_requests(steps, is_arbitrary=family in ("mistakes", "updates")))
+        derive = _variants if family == "fields" else _life_cycle
+        indexes = range(int(part), len(sample_objects()), PARTS)
+        steps = [step for index in indexes for step in derive(index)]
+    requests = tuple(_requests(steps))
     return KubeConfig(
         nodes=(),
         objects=(),
@@ -87,7 +107,7 @@ def _completed(manifest: Any) -> Any:
     return manifest | {"apiVersion": version, "metadata": metadata}
 
 
-def _requests(steps: Iterable[Step], *, is_arbitrary: bool) -> Iterator[ApiRequest]:
+def _requests(steps: Iterable[Step]) -> Iterator[ApiRequest]:
     current: Any = None
     for command, body in steps:
         command, _, query = command.partition("?")
@@ -95,6 +115,9 @@ def _requests(steps: Iterable[Step], *, is_arbitrary: bool) -> Iterator[ApiReque
         if verb in ("create", "use"):
             current = body = _completed(body)
         target = current
+        if verb == "container":
+            first = merge_patched(current["spec"]["containers"][0], body)
+            verb, body = "try", {"spec": {"containers": [first]}}
         if verb == "try":
             target = body = merge_patched(merge_patched(current, {"metadata": {"name": "t"}}), body)
         elif verb == "put" and body is not None:
@@ -109,89 +132,159 @@ def _requests(steps: Iterable[Step], *, is_arbitrary: bool) -> Iterator[ApiReque
                 "" if verb in ("list", "deleteall") else target["metadata"]["name"],
                 subresource,
                 "dryRun=All" if verb in ("try", "mistake") else query,
-                body if isinstance(body, str) else "" if body is None else json.dumps(body),
+                body
+                if isinstance(body, str)
+                else ""
+                if body is None
+                else json.dumps(body, separators=(",", ":")),
                 verb if verb in PATCH_TYPES else "",
-                is_arbitrary,
+                verb == "mistake",
             )
 
 
-def _sample_objects() -> list[Any]:
-    objects = (*samples("large", "default"), *sample_file("all_kinds")["objects"])
-    named = (merge_patched({"metadata": {"name": f"x{n}"}}, e) for n, e in enumerate(objects))
-    return list(json.loads(json.dumps(list(named))))
+def _as_stored(obj: Any) -> Any:
+    return defaulted(obj, None, lambda _: {}) | {"status": obj.get("status")}
 
 
-@cache
-def _life_cycles() -> list[list[Step]]:
-    """Return the steps for each sample object. The first of each kind gets more of them."""
-    found, kinds = [], set()
-    for obj in _sample_objects():
-        steps: list[Step] = [("create", obj), ("put", None)]
-        if "status" in obj:
-            steps.append(("merge/status", {"status": obj["status"]}))
-        if obj["kind"] not in kinds:
-            steps.append(("apply?fieldManager=a", {"metadata": {"labels": {"applied": "a"}}}))
-        kinds.add(obj["kind"])
-        found.append([*steps, ("delete", {"propagationPolicy": "Background"})])
-    return found
+def _is_valid(obj: Any) -> bool:
+    return not any(object_errors(_as_stored(obj)))
 
 
-def _updates() -> Iterator[Step]:
-    """Yield patches that change or remove each top-level spec field, once for each kind."""
-    tried = set()
-    for obj in _sample_objects():
-        type = field_of(type_of(obj), "spec").type
-        changes = []
-        for key, value in obj.get("spec", obj).items():
-            if (obj["kind"], key) not in tried and key not in ("apiVersion", "kind", "metadata"):
-                tried.add((obj["kind"], key))
-                changes.append({key: _other_value(field_of(type or type_of(obj), key), value)})
-        if changes:
-            yield "create", obj
-            yield from (("merge", {"spec": each} if type else each) for each in changes)
-            yield "delete", {"propagationPolicy": "Background"}
+def _patch(old: Any, new: Any) -> Any:
+    """Return the merge patch between two values."""
+    if not isinstance(old, dict) or not isinstance(new, dict):
+        return new
+    return {k: _patch(old.get(k), new.get(k)) for k in old | new if old.get(k) != new.get(k)}
 
 
-def _other_value(field: Field, value: Any) -> Any:
-    if isinstance(value, int):
-        return not value if isinstance(value, bool) else value + 1
-    if isinstance(value, str):
-        return next((each for each in field.values if each != value), f"{value}2")
-    if field.type == "meta/v1/LabelSelector":
-        return {"matchExpressions": [{"key": "app", "operator": "Exists"}]}
-    return {"name": "other"} if isinstance(value, dict) and "name" in value else None
+def _probes(index: int, *, of_status: bool) -> Iterator[list[Probe]]:
+    for probes in field_probes()[index]:
+        yield [each for each in probes if all(p[0] == "status" for p in each) == of_status]
 
 
-def _wrong_values(field: Field, value: Any) -> Iterator[Any]:
-    if field.type in ("int32", "int64", "intstr", "quantity"):
-        yield -1
-    elif field.type == "string" and (value or field.values):
-        yield "Not Good"
-    elif field.type == "meta/v1/LabelSelector":
-        yield {"matchExpressions": [{"key": "a", "operator": "NotIn", "values": ["Not Good"]}]}
-    elif field.type == "{}quantity" and value:
-        yield dict.fromkeys(value, "-1")
-    elif field.list_keys and value:
-        yield [*value, value[0]]
+def _is_first_of_kind(index: int) -> bool:
+    objects = sample_objects()
+    return all(each["kind"] != objects[index]["kind"] for each in objects[:index])
 
 
-@cache
-def _mistakes() -> list[list[Step]]:
-    """Return the steps for each sample object. Each field is tried once, in a small object."""
-    found, tried = [], set()
-    for obj in sorted(_sample_objects(), key=lambda each: len(str(each))):
-        obj.pop("status", None)
-        steps: list[Step] = [("use", obj)]
-        for name, _, part in list(structs_in(obj)):
-            for key, field in struct(name).items() if name != "meta/v1/ObjectMeta" else ():
-                if (name, key) in tried or (part is obj and key in ("kind", "apiVersion")):
-                    continue
-                original = dict(part)
-                for value in _wrong_values(field, part.get(key)):
-                    part[key] = value
-                    tried.add((name, key))
-                    steps.append(("mistake", json.dumps(obj)))
-                part.clear()
-                part.update(original)
-        found.append(steps)
-    return found
+def _variants(index: int) -> Iterator[Step]:
+    obj = changed(sample_objects()[index], {("status",): None})
+    malformed, others = _probes(index, of_status=False)
+    if _is_first_of_kind(index) and obj["metadata"]["name"][0] == "x":
+        others += ({("metadata", "name"): each} for each in ("a." + "b" * 62, "A:b"))
+    valid, invalid = packed(obj, others, _is_valid)
+    yield from (("create?dryRun=All", each) for each in valid)
+    yield "use", obj
+    for each in (*invalid, *(changed(obj, probe) for probe in malformed)):
+        yield "mistake", each
+
+
+def _update_probes(index: int) -> Iterator[Probe]:
+    """Change each top-level spec field, in the first object of its kind that has or may have it."""
+    obj = sample_objects()[index]
+    path = ("spec",) if "spec" in obj else ()
+    type = field_of(type_of(obj), "spec").type if path else type_of(obj)
+    specs = [
+        e.get("spec", e)
+        for e in sample_objects()
+        if e["kind"] == obj["kind"] and type_of(e) == type_of(obj)
+    ]
+    for key, field in struct(type).items():
+        host = next((each for each in specs if key in each), specs[0])
+        is_chosen = host is obj.get("spec", obj) and (key in host or "/" not in field.type)
+        if (
+            is_chosen
+            and not is_gated(type, key)
+            and key not in ("apiVersion", "kind", "metadata", "template")
+            and not is_dependent(qualified(type, key))
+        ):
+            if (
+                value := other_value(type, key, _as_stored(obj).get("spec", obj).get(key))
+            ) is not None:
+                yield {(*path, key): value}
+
+
+def _status_steps(index: int, spec_change: Any) -> Iterator[Step]:
+    """Write the status where it must be ignored and where it counts, and vary its fields."""
+    obj = sample_objects()[index]
+    status = {"status": obj["status"]}
+    yield "apply?fieldManager=b&dryRun=All", status
+    yield "merge/status", status | spec_change
+    malformed, others = _probes(index, of_status=True)
+    valid, invalid = packed(obj, others, _is_valid)
+    for each in (*valid, *invalid, *(changed(obj, probe) for probe in malformed)):
+        yield "merge/status?dryRun=All", _patch(obj, each)
+
+
+def _life_cycle(index: int) -> Iterator[Step]:
+    obj = sample_objects()[index]
+    old = _as_stored(obj)
+
+    def is_allowed(new: Any) -> bool:
+        new = _as_stored(new)
+        return not any(object_errors(new)) and not any(update_errors(old, new, ""))
+
+    valid, invalid = packed(obj, _update_probes(index), is_allowed)
+    patches = [_patch(obj, each) for each in (*valid, *invalid)]
+    yield "create", obj
+    yield from (("merge?dryRun=All", each) for each in patches)
+    if "status" in obj:
+        yield from _status_steps(index, patches[0] if patches else {})
+    yield "put", None
+    if _is_first_of_kind(index):
+        yield "apply?fieldManager=a", {"metadata": {"labels": {"applied": "a"}}}
+    for path in sample_file("sessions")["selectable"].get(type_of(obj), "").split():
+        if (value := at(obj, path)) is not None:
+            yield f"list?fieldSelector={path}={json.dumps(value).strip(chr(34))}", None
+    row = KINDS[obj["kind"]]
+    for version in (row.api_version, *row.served):
+        if version != obj["apiVersion"] and struct_of(version, row.kind):
+            yield "use", obj | {"apiVersion": version}
+            yield "merge", {"metadata": {"labels": {"converted": "a"}}}
+    yield "delete", {"propagationPolicy": "Background"}
+
+
+def _definition(fields: Any) -> Any:
+    part = {"type": "object", "properties": fields | {"other": {"type": "integer"}}}
+    schema = {"type": "object", "properties": {"spec": part, "status": part}}
+    version = {"name": "v1", "served": True, "storage": True, "subresources": {"status": {}}}
+    spec = {
+        "group": "example.com",
+        "scope": "Namespaced",
+        "names": {"plural": "rafts", "kind": "Raft"},
+        "versions": [version | {"schema": {"openAPIV3Schema": schema}}],
+    }
+    return {
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": "rafts.example.com"},
+        "spec": spec,
+    }
+
+
+def _schema_steps() -> Iterator[Step]:
+    """Store values under a lax schema, tighten it, and then write each value (ratcheting)."""
+    written = sample_file("sessions")
+    for schema in written["odd_schemas"]:
+        yield "create?dryRun=All", _definition({"a": schema})
+    yield (
+        "create?dryRun=All",
+        _definition({f"f{n}": e[0] for n, e in enumerate(samples("ruled", ""))}),
+    )
+    cases = {f"f{number}": each for number, each in enumerate(written["schemas"])}
+    stale = {key: each[-1] for key, each in cases.items()}
+    lax = _definition({key: {"x-kubernetes-preserve-unknown-fields": True} for key in cases})
+    raft = {"apiVersion": "example.com/v1", "kind": "Raft"}
+    yield "create", lax
+    yield "create", raft | {"spec": stale}
+    yield "merge/status", {"status": stale}
+    yield "use", lax
+    yield "merge", _definition({key: each[0] for key, each in cases.items()})
+    yield "use", raft
+    for verb, part in (("merge", "spec"), ("merge/status", "status")):
+        yield verb, {part: {"other": 1}}
+        yield f"{verb}?dryRun=All", {part: {key: each[1] for key, each in cases.items()}}
+        for key, each in cases.items():
+            if isinstance(each[-1], list):
+                yield f"{verb}?dryRun=All", {part: {key: [*each[1][:1], *each[-1]]}}
+    for key, each in cases.items():
+        yield from (("try", {"spec": {key: value}}) for value in each[2:])

@@ -3,6 +3,8 @@
 #
 #   create, use    make a manifest the current object; `use` sends nothing
 #   try            create it in a dry run, under another name and with these changes
+#   container      the same, with changes to a pod's container
+#   mistake        create this body in a dry run; it may break any rule
 #   put            replace it by its manifest with these changes, or by what was read
 #   merge, strategic, json, apply, post, get, delete, list, deleteall
 
@@ -24,6 +26,96 @@ parts:
   - &running {status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}
   - &default {storageclass.kubernetes.io/is-default-class: "true"}
 
+dependent: >-  # patterns for fields whose valid values depend on rules that are not restated
+  \w+.extendedResourceName \w+.perDeviceNodeSelection \w+.allNodes Device.nodeName DeviceAttribute.\w+
+  APIServiceSpec.(group|version) CronJobSpec.(schedule|timeZone) PriorityLevelConfigurationSpec.type
+  EndpointPort.port Event.deprecatedCount Device(Sub)?Request.name PodSpec.containers JobSpec.selector
+  ServiceCIDRSpec.cidrs NodeSpec.externalID CustomResourceDefinitionSpec.scope \w+.adminAccess
+  \w+.(conditions|allocatedResourceStatuses|observedGeneration|terminatingReplicas|matchingPrecedence)
+  DeviceRequestAllocationResult.\w+ PodSpec.hostnameOverride
+selectable:
+  core/v1/Pod: spec.serviceAccountName status.podIP status.phase
+  core/v1/Node: spec.unschedulable
+  core/v1/Secret: type
+  core/v1/Service: spec.type spec.clusterIP
+  core/v1/Event: involvedObject.kind involvedObject.name involvedObject.namespace reason type
+  events/v1/Event: regarding.name regarding.namespace reportingController reason
+  core/v1/ReplicationController: status.replicas
+statuses:  # for the kinds whose sample objects have none
+  APIService: &conditions {conditions: [{type: Tested, status: "True", reason: R, message: m, lastTransitionTime: "2020-01-01T00:00:00Z"}]}
+  CertificateSigningRequest: *conditions
+  FlowSchema: *conditions
+  Namespace: *conditions
+  PodDisruptionBudget: *conditions
+  PriorityLevelConfiguration: *conditions
+  ResourceClaim: {allocation: {devices: {results: [{request: a, driver: example.com, pool: p, device: d}]}}, reservedFor: [{resource: pods, name: p, uid: u}]}
+  ServiceCIDR: *conditions
+  ValidatingAdmissionPolicy: *conditions
+  VolumeAttachment: {attached: true}
+objects:  # more samples: small ones make probes cheap
+  - {apiVersion: v1, kind: Pod, spec: {containers: [{<<: *c, securityContext: {}}], securityContext: {}}}
+  - {apiVersion: v1, kind: Pod, spec: {containers: [{<<: *c, livenessProbe: {httpGet: {port: 80}}, lifecycle: {postStart: {sleep: {seconds: 1}}}, ports: [{name: a, containerPort: 80, hostPort: 80}]}]}}
+  - {apiVersion: v1, kind: Pod, spec: {containers: [{<<: *c, lifecycle: {preStop: {sleep: {seconds: 1}}}}], initContainers: [{name: i, image: i}]}}
+  - apiVersion: autoscaling/v2
+    kind: HorizontalPodAutoscaler
+    spec:
+      scaleTargetRef: &scaled {apiVersion: apps/v1, kind: Deployment, name: x}
+      maxReplicas: 2
+      metrics:
+        - {type: Object, object: {describedObject: *scaled, metric: &metric {name: m, selector: *ofweb}, target: {type: Value, value: "1"}}}
+        - {type: External, external: {metric: *metric, target: &average {type: AverageValue, averageValue: "1"}}}
+        - {type: Pods, pods: {metric: *metric, target: *average}}
+        - {type: Resource, resource: {name: cpu, target: *average}}
+        - {type: Resource, resource: {name: memory, target: &share {type: Utilization, averageUtilization: 150}}}
+        - {type: ContainerResource, containerResource: {name: cpu, container: c, target: *share}}
+    status: {<<: *conditions, desiredReplicas: 1, currentMetrics: [{type: Pods, pods: {metric: *metric, current: {averageValue: "2"}}}]}
+schemas:  # the schema of a custom resource's field, a valid value, and more values
+  - [{type: integer, minimum: 0, maximum: 0}, 0, -1, 1]
+  - [{type: number, minimum: 1, maximum: 2, exclusiveMinimum: true, exclusiveMaximum: true}, 1.5, 1, 2]
+  - [{type: number, multipleOf: 0.5}, 2.5, 1.25]
+  - [{type: integer, format: int32}, 2147483647, -2147483648, true, 1.5]
+  - [{type: integer, format: int64}, 9223372036854775807, "1"]
+  - [{type: boolean, default: true}, false, 0]
+  - [{type: integer, default: 0, enum: [0, 1]}, 1, 2]
+  - [{type: string, maxLength: 0, default: ""}, "", a]
+  - [{type: string, minLength: 2, pattern: b, format: unknown}, ab, b, ac]
+  - [{type: string, format: date}, "2020-02-29", a]
+  - [{type: string, format: date-time}, "2020-01-01T00:00:00.5+01:00", "2020-01-01"]
+  - [{type: string, format: duration}, 1h0.5s, a]
+  - [{type: string, format: ipv4}, 10.2.0.1, "::1"]
+  - [{type: string, format: cidr}, "fd00::/8", 10.2.0.1]
+  - [{type: string, format: byte}, +/8=, a]
+  - [{type: string, format: uuid}, 00000000-0000-0000-0000-00000000000a, a]
+  - [{type: integer, allOf: [{minimum: 1}], not: {enum: [2]}}, 1, 0, 2]
+  - [{type: integer, oneOf: &either [{multipleOf: 2}, {multipleOf: 3}]}, 2, 1, 6]
+  - [{type: integer, anyOf: *either}, 6, 1]
+  - [{x-kubernetes-int-or-string: true, anyOf: [{type: integer}, {type: string}]}, a, 1, 1.5]
+  - [{type: object, minProperties: 1, maxProperties: 1, additionalProperties: {type: integer}}, {a: 1}, {}, {a: 1, b: 1}, {a: b}]
+  - [{type: object, default: {}, properties: {metadata: {type: integer, default: 1}}}, {metadata: 2, kind: a}, {metadata: a}]
+  - [{type: object, x-kubernetes-embedded-resource: true, properties: {a: {type: integer}}}, {apiVersion: v1, kind: A, metadata: {name: a}, b: 1}, {kind: A}, {apiVersion: v1, kind: A, a: b}]
+  - [{type: array, minItems: 1, items: {type: integer, default: 1, minimum: 1}}, [1, null], [], [0]]
+  - [{type: array, x-kubernetes-list-type: set, items: {type: integer}}, [2, 1], [1, a]]
+  - [{type: array, items: {type: string, nullable: true}}, [a, null], [1]]
+  - - {type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [a, b],
+       items: &keyed {type: object, required: [a], properties: {a: {type: integer}, b: {type: integer, default: 1}, c: {type: integer, maximum: 1}}}}
+    - [{a: 1}, {a: 1, b: 2}]
+    - [{a: 1}, {a: 1, b: 1}]
+    - [{a: 2, b: 1, c: 2}]
+odd_schemas:
+  - {description: untyped}
+  - {type: array}
+  - {type: array, items: *keyed, uniqueItems: true}
+  - {type: array, items: *keyed, x-kubernetes-list-type: map}
+  - {type: array, items: *keyed, x-kubernetes-list-map-keys: [a]}
+  - {type: array, items: *keyed, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [c]}
+  - {type: string, x-kubernetes-list-type: set}
+  - {type: string, x-kubernetes-map-type: atomic}
+  - {type: string, anyOf: [{default: a}]}
+  - {type: integer, minimum: 1, default: 0}
+  - {<<: *keyed, default: {}}
+  - {<<: *keyed, additionalProperties: {type: string}}
+  - {<<: *keyed, additionalProperties: true, x-kubernetes-map-type: atomic, oneOf: [{required: [c]}]}
+  - {type: object, x-kubernetes-preserve-unknown-fields: false}
 controllers:
   budgets: [disruption-controller]
   mirroring: [endpointslice-mirroring-controller]
@@ -323,6 +415,7 @@ sessions:
     - use: {kind: PersistentVolumeClaim, spec: *claim}
     - try: {}
     - try: {spec: {storageClassName: ""}}
+    - try: {metadata: {annotations: {volume.beta.kubernetes.io/storage-class: ""}}}
     - try: {spec: {accessModes: [ReadWriteOncePod, ReadWriteOnce]}}
     - merge: &grow {spec: {resources: {requests: {storage: 2Gi}}}}
     - merge/status: {status: {phase: Bound, capacity: {storage: 1Gi}}}
@@ -333,6 +426,8 @@ sessions:
     - create: {kind: Ingress, spec: {rules: [{host: "*.example.com"}]}}
     - try: {metadata: {annotations: {kubernetes.io/ingress.class: b}}}
     - try: {metadata: {annotations: {kubernetes.io/ingress.class: b}}, spec: {ingressClassName: b}}
+    - try: &classes {metadata: {annotations: {kubernetes.io/ingress.class: a}}, spec: {ingressClassName: b}}
+    - merge: *classes
     - create: {kind: PriorityClass, metadata: {name: usual}, value: -5, globalDefault: true, preemptionPolicy: Never}
     - merge: {description: d}
     - merge: {value: 6}
@@ -383,6 +478,7 @@ sessions:
                         size: {type: string, enum: [small, large], default: small}
                         flag: {type: string, pattern: "^[a-zä]+$", maxLength: 2}
                         note: {type: string, nullable: true, default: none}
+                        zero: {type: number, multipleOf: 0}
                         port: {x-kubernetes-int-or-string: true}
                         tags: {type: array, maxItems: 2, x-kubernetes-list-type: set, items: {type: string}}
                         crew: {type: array, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [name], items: &member {type: object, required: [name], properties: {name: {type: string}, rank: {type: number, default: 1}}}}
@@ -398,6 +494,7 @@ sessions:
     - try: {spec: {flag: abc}}
     - try: {spec: {flag: A}}
     - try: {spec: {port: true}}
+    - mistake: {metadata: {name: t}, spec: {zero: 1}}
     - try: {spec: {tags: [a, a]}}
     - try: {spec: {tags: [a, b, c]}}
     - try: {spec: {cabins: {a: {}}}}
@@ -420,28 +517,251 @@ sessions:
     - delete?dryRun=All:
     - deleteall:
 
-  versions:  # an object keeps its content when it is patched in another version
-    - create:
-        kind: HorizontalPodAutoscaler
-        spec:
-          {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: x}, maxReplicas: 2, behavior: {scaleDown: {selectPolicy: Disabled}},
-           metrics: [{type: Pods, pods: {metric: {name: m}, target: {type: AverageValue, averageValue: "1"}}}, {type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 50}}}]}
+  versions:
+    - create: {kind: HorizontalPodAutoscaler, spec: {scaleTargetRef: *scaled, maxReplicas: 2}}
     - use: {kind: HorizontalPodAutoscaler, apiVersion: autoscaling/v1}
-    - merge: *label
     - merge: {spec: {targetCPUUtilizationPercentage: 60}}
-    - create: {kind: Event, involvedObject: {kind: Pod, name: p, namespace: default}, source: {component: c}, reason: R, message: m, count: 2}
-    - use: {kind: Event, apiVersion: events.k8s.io/v1}
+    - merge/status: {status: {currentCPUUtilizationPercentage: 1, currentReplicas: 1}}
+    - create: &canoes
+        kind: CustomResourceDefinition
+        metadata: {name: canoes.example.com}
+        spec:
+          group: example.com
+          scope: Namespaced
+          names: {plural: canoes, kind: Canoe}
+          versions:
+            - &v1 {name: v1, served: true, storage: true, selectableFields: [{jsonPath: .spec.replicas}], schema: {openAPIV3Schema: {type: object, properties: {spec: *fields, status: *fields}}}}
+            - {<<: *v1, name: v2, storage: false}
+    - merge: {spec: {versions: [{<<: *v1, name: v2}]}}
+    - delete?dryRun=All:
+    - delete: {preconditions: {uid: other}}
+    - create: {apiVersion: example.com/v2, kind: Canoe, metadata: {finalizers: [plain]}, spec: {}, status: {flag: a}}
+    - put:
+    - merge: {status: {flag: b}}
+    - list?fieldSelector=spec.replicas=1:
+    - list?watch=true&fieldSelector=spec.replicas=1:
+    - use: {apiVersion: example.com/v1, kind: Canoe}
+    - put:
     - merge: *label
-
+    - delete:
+    - merge: *release
   quotas:
-    - create: {kind: ResourceQuota, spec: {hard: {pods: "99", services.nodeports: "99", requests.storage: 99Gi}}}
-    - merge/status: {status: {hard: {pods: "99", services.nodeports: "99", requests.storage: 99Gi}, used: {pods: "0", services.nodeports: "0", requests.storage: "0"}}}
+    - create: {kind: StorageClass, metadata: {name: a}, provisioner: example.com/p, allowVolumeExpansion: true}
+    - create: {kind: ResourceQuota, spec: {hard: &hard {cpu: "2", limits.memory: 1Gi, requests.example.com/gpu: "1", hugepages-2Mi: 2Mi, ephemeral-storage: 1Gi, count/configmaps: "0", services.nodeports: "1", services.loadbalancers: "1", a.storageclass.storage.k8s.io/requests.storage: 2Gi}}}
+    - merge/status: {status: {hard: *hard, used: {cpu: "0", limits.memory: "0", requests.example.com/gpu: "0", hugepages-2Mi: "0", ephemeral-storage: "0", count/configmaps: "0", services.nodeports: "0", services.loadbalancers: "0", a.storageclass.storage.k8s.io/requests.storage: "0"}}}
+    - create: {kind: ConfigMap}
+    - apply?fieldManager=a: {}
+    - create: {kind: Pod, spec: {containers: [&sized {<<: *c, resources: {requests: {cpu: "1", memory: 1Mi}, limits: {memory: 1Mi}}}]}}
+    - container: {resources: null}
+    - container: {resources: {requests: {cpu: 1001m}}}
+    - container: {resources: {limits: {example.com/gpu: "2"}}}
+    - container: {resources: {limits: {hugepages-2Mi: 4Mi}}}
+    - container: {resources: {limits: {ephemeral-storage: 2Gi}}}
+    - try: {spec: {initContainers: [{<<: *sized, name: i}]}}
+    - try: {spec: {initContainers: [&sidecar {<<: *sized, name: s, restartPolicy: Always}]}}
+    - try: {spec: {initContainers: [{name: i, image: i}]}}
+    - try: {spec: {<<: *spec, resources: {requests: {cpu: "1", memory: 1Mi}, limits: {memory: 1Mi}}}}
+    - strategic/resize: {spec: {containers: [{name: c, resources: {requests: {cpu: "3"}}}]}}
+    - strategic/resize: &two {spec: {containers: [{name: c, resources: {requests: {cpu: "2"}}}]}}
+    - merge: *label
+    - create: {kind: ResourceQuota, metadata: {name: scoped}, spec: {hard: {pods: "0"}, scopes: [Terminating]}}
+    - merge/status: {status: {hard: {pods: "0"}, used: {pods: "0"}}}
     - use: *pod
+    - merge: {spec: {activeDeadlineSeconds: 900}}
+    - create: {kind: Service, spec: {ports: [{name: a, port: 80}, {name: b, port: 81}]}}
+    - merge: {spec: {type: NodePort}}
+    - try: {spec: {type: NodePort, ports: *ports}}
+    - try: {spec: {type: LoadBalancer}}
+    - merge: &unallocated {spec: {type: LoadBalancer, allocateLoadBalancerNodePorts: false}}
+    - try: *unallocated
+    - create: {kind: PersistentVolumeClaim, spec: {<<: *claim, storageClassName: a}}
+    - merge/status: {status: {phase: Bound, capacity: {storage: 2Gi}}}
+    - merge: {spec: {resources: {requests: {storage: 3Gi}}}}
+    - merge: *grow
+    - try: {metadata: {annotations: {volume.beta.kubernetes.io/storage-class: a}}, spec: {storageClassName: null}}
+  limits:
+    - create: {kind: PersistentVolumeClaim, metadata: {name: old, finalizers: [example.com/a]}, spec: *claim}
+    - create: {kind: LimitRange, spec: {limits: [{type: Pod, max: {memory: 1Mi}, min: {cpu: "1"}}, {type: Container, maxLimitRequestRatio: {memory: "2"}}, {type: PersistentVolumeClaim, min: {storage: 2Gi}, max: {storage: 2Gi}}]}}
+    - try: {spec: {limits: [{type: Container, max: {cpu: "1"}}]}}
+    - try: {spec: {limits: [{type: Container, min: {cpu: "1"}}]}}
+    - use: {kind: PersistentVolumeClaim, metadata: {name: old}, spec: *claim}
     - try: {}
-    - use: {kind: Service, spec: {type: NodePort, ports: *ports}}
-    - try: {}
-    - apply?fieldManager=a&dryRun=All: {spec: {type: NodePort, ports: *ports}}
-
+    - try: *grow
+    - try: {spec: {resources: {requests: {storage: 3Gi}}}}
+    - delete:
+    - merge: *release
+    - create: {kind: Pod, spec: {containers: [*sized]}}
+    - container: {resources: {requests: {memory: 512Ki}}}
+    - container: {resources: {requests: {memory: 511Ki}}}
+    - container: {resources: {requests: {cpu: null}}}
+    - container: {resources: {limits: null}}
+    - try: {spec: {initContainers: [{<<: *sized, name: i}]}}
+    - try: {spec: {initContainers: [*sidecar]}}
+    - try: {spec: {resources: {requests: {memory: 1Mi}, limits: {memory: 2Mi}}}}
+    - strategic/resize: {spec: {containers: [{name: c, resources: {limits: {memory: 2Mi}}}]}}
+  security:
+    - create: &safe {kind: Namespace, metadata: {name: safe}}
+    - create: &unsafe {kind: Pod, metadata: {name: old, namespace: safe}, spec: {<<: *spec, hostIPC: true}}
+    - use: *safe
+    - merge: {metadata: {labels: {pod-security.kubernetes.io/enforce: strict}}}
+    - merge: {metadata: {labels: {pod-security.kubernetes.io/enforce: restricted}}}
+    - use: *unsafe
+    - merge: {<<: *label, spec: {activeDeadlineSeconds: 900}}
+    - strategic: {spec: {containers: [{name: c, image: "web:2"}]}}
+    - create: {kind: Pod, metadata: {namespace: safe}, spec: {securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}, containers: [{<<: *c, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL], add: [NET_BIND_SERVICE]}, seLinuxOptions: {type: container_engine_t}}}]}}
+    - strategic/ephemeralcontainers: *debug
+    - container: {securityContext: {allowPrivilegeEscalation: null}}
+    - container: {securityContext: {capabilities: {drop: null}}}
+    - container: {securityContext: {capabilities: {add: [CHOWN]}}}
+    - container: {securityContext: {runAsUser: 0}}
+    - container: {securityContext: {runAsNonRoot: false}}
+    - container: {securityContext: {seccompProfile: {type: Unconfined}}}
+    - container: {securityContext: {appArmorProfile: {type: Unconfined}}}
+    - container: {securityContext: {seLinuxOptions: {user: u}}}
+    - container: {ports: [{containerPort: 80, hostPort: 80}]}
+    - container: {startupProbe: {tcpSocket: {port: 80, host: a}}}
+    - container: {lifecycle: {preStop: {httpGet: {port: 80, host: a}}}}
+    - try: {spec: {securityContext: {seccompProfile: null}}}
+    - try: {spec: {<<: *spec, os: {name: windows}, securityContext: {seccompProfile: null}}}
+    - try: {spec: {hostUsers: false, securityContext: {runAsNonRoot: null, runAsUser: 0}}}
+    - try: {spec: {volumes: [{name: a, nfs: {server: a, path: /a}}]}}
+    - try: {spec: {volumes: [{name: a, image: {reference: "a:1"}}, {name: b, csi: {driver: a}}, {name: c, ephemeral: {volumeClaimTemplate: {spec: *claim}}}]}}
+  subresources:
+    - create: {kind: Pod, spec: {restartPolicy: OnFailure, containers: [*sized], initContainers: [{<<: *sized, name: i}, *sidecar], volumes: [{name: a, emptyDir: {}}]}}
+    - try: *debug
+    - strategic: *two
+    - strategic/resize?dryRun=All: {<<: *label, spec: {hostname: h, containers: [{name: c, image: other, resources: {requests: {cpu: "2"}}}]}}
+    - strategic/resize: {spec: {initContainers: [{name: i, resources: {requests: {cpu: "2"}}}]}}
+    - strategic/resize: {spec: {initContainers: [{name: s, resources: {requests: {memory: 1Ki}, limits: {memory: 1Ki}}}]}}
+    - strategic/resize: {spec: {initContainers: [{name: s, resources: {limits: null}}]}}
+    - strategic/resize: {spec: {containers: [{name: c, resources: {requests: {cpu: null}}}]}}
+    - strategic/resize: {spec: {containers: [{name: c, resources: {requests: {ephemeral-storage: 1Gi}}}]}}
+    - strategic: {spec: {initContainers: [{name: i, image: other}]}}
+    - merge/ephemeralcontainers: {spec: {ephemeralContainers: [{name: i, image: e}]}}
+    - merge/ephemeralcontainers: {spec: {ephemeralContainers: [{name: e, image: e, targetContainerName: none}]}}
+    - merge/ephemeralcontainers: {spec: {ephemeralContainers: [{name: e, image: e, ports: [{containerPort: 80}]}]}}
+    - merge/ephemeralcontainers: {spec: {ephemeralContainers: [{name: e, image: e, resources: {limits: {cpu: "1"}}}]}}
+    - merge/ephemeralcontainers: {spec: {ephemeralContainers: [{name: e, image: e, volumeMounts: [{name: a, mountPath: /a, subPath: a}]}]}}
+    - merge/ephemeralcontainers: {spec: {ephemeralContainers: [{name: e, image: e, targetContainerName: s, volumeMounts: [{name: a, mountPath: /a}], securityContext: {privileged: true}}]}}
+    - merge/ephemeralcontainers: *debug
+    - create: {kind: Pod, metadata: {name: once}, spec: {<<: *spec, restartPolicy: OnFailure, initContainers: [*sidecar]}}
+    - merge/status: {status: {containerStatuses: [{<<: *c, state: {terminated: {exitCode: 1}}}], initContainerStatuses: [{<<: *c, name: s, state: {terminated: {exitCode: 0}}}]}}
+    - merge/status?dryRun=All: &restarted {status: {containerStatuses: [{<<: *c, state: {waiting: {reason: R}}}], initContainerStatuses: [{<<: *c, name: s, state: {waiting: {reason: R}}}]}}
+    - merge/status: {metadata: {ownerReferences: [&owner {apiVersion: v1, kind: Node, name: a, uid: a, controller: true}]}, status: {containerStatuses: [{<<: *c, state: {terminated: {exitCode: 0}}}]}}
+    - merge/status?dryRun=All: *restarted
+    - create: {kind: Pod, metadata: {name: static, annotations: {kubernetes.io/config.mirror: a}}, spec: {nodeName: n1, containers: [*sized]}}
+    - strategic/resize: *two
+    - strategic/ephemeralcontainers: *debug
+    - create: {kind: Pod, metadata: {name: windows}, spec: {os: {name: windows}, containers: [*sized]}}
+    - strategic/resize: *two
+    - create: {kind: Pod, metadata: {name: gated}, spec: {<<: *spec, schedulingGates: [{name: a}], tolerations: [&tolerated {operator: Exists, effect: NoExecute, tolerationSeconds: 5}]}}
+    - strategic/resize: *two
+    - merge: {spec: {tolerations: [{key: a}, {<<: *tolerated, tolerationSeconds: 9}]}}
+    - merge: {spec: {tolerations: [*tolerated]}}
+    - merge: &zoned {spec: {affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [&term {matchExpressions: [&zone {key: zone, operator: Exists}]}]}}}}}
+    - merge: {spec: {affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [*term, *term]}}}}}
+    - merge: {spec: {affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [*zone, *zone]}]}}}}}
+    - merge: *zoned
+    - merge: {spec: {affinity: null}}
+    - merge: {spec: {affinity: &near {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: zone}]}}}}
+  evictions:
+    - create: {kind: Pod, spec: {<<: *spec, nodeName: n1}}
+    - merge/status: {status: {phase: Running}}
+    - create: &budget {kind: PodDisruptionBudget, spec: {minAvailable: 1, selector: {}}}
+    - use: *pod
+    - post/eviction?dryRun=All: *eviction
+    - use: *budget
+    - merge/status: {status: {observedGeneration: 1, currentHealthy: 1, desiredHealthy: 1, expectedPods: 2}}
+    - use: *pod
+    - post/eviction?dryRun=All: *eviction
+    - use: *budget
+    - merge/status: {status: {currentHealthy: 0, disruptionsAllowed: 1}}
+    - merge: {spec: {unhealthyPodEvictionPolicy: AlwaysAllow}}
+    - use: *pod
+    - post/eviction?dryRun=All: *eviction
+    - merge/status: *running
+    - post/eviction?dryRun=All: *eviction
+    - create: {<<: *budget, metadata: {name: other}}
+    - use: *pod
+    - post/eviction?dryRun=All: *eviction
+    - delete:
+    - post/eviction: {<<: *eviction, deleteOptions: {gracePeriodSeconds: 0}}
+  options:
+    - create: {kind: Service, spec: {clusterIP: 10.0.0.7, ports: *ports}}
+    - create: {kind: Service, metadata: {name: twin}, spec: {clusterIP: 10.0.0.7, ports: *ports}}
+    - use: {kind: Service, spec: {ports: *ports}}
+    - list?resourceVersionMatch=Exact:
+    - list?resourceVersionMatch=Exact&resourceVersion=0:
+    - list?sendInitialEvents=true&resourceVersionMatch=NotOlderThan&resourceVersion=1:
+    - list?watch=true&sendInitialEvents=true:
+    - list?watch=true&resourceVersionMatch=NotOlderThan:
+    - merge?dryRun=Some: *label
+    - merge?force=true: *label
+    - merge?fieldValidation=Harsh: *label
+    - merge?fieldValidation=Ignore: {spec: {unknown: 1}}
+    - merge?fieldManager=b: {spec: {sessionAffinity: ClientIP}}
+    - apply: {spec: {ports: *ports}}
+    - delete: {propagationPolicy: Sideways}
+    - delete: {propagationPolicy: Orphan, orphanDependents: true}
+    - delete: {orphanDependents: true}
+    - delete: {orphanDependents: false}
+    - use: {kind: Lease, spec: {holderIdentity: a}}
+    - put?dryRun=All: {}
+  relations:  # between the items of lists and maps, which probes do not vary
+    - use: *pod
+    - container: {image: "web@sha256:0000000000000000000000000000000000000000000000000000000000000000", ports: [&host {containerPort: 80, hostPort: 80}, {<<: *host, protocol: UDP}, {<<: *host, hostIP: 10.2.0.1}]}
+    - container: {ports: [*host, {<<: *host, containerPort: 81}]}
+    - container: {resources: {requests: {example.com/gpu: "1"}}}
+    - container: {resources: {limits: {example.com/gpu: 500m}}}
+    - container: {resources: {requests: {hugepages-2Mi: 2Mi}, limits: {hugepages-2Mi: 4Mi, cpu: "1"}}}
+    - container: {resources: {claims: [{name: a}]}}
+    - try: {spec: {containers: [*sized], resources: {requests: {cpu: 500m}}}}
+    - try: {spec: {containers: [*sized], resources: {requests: {memory: 1Mi}, limits: {memory: 1Mi, hugepages-2Mi: 2Mi}}}}
+    - try: {spec: {serviceAccount: a, dnsConfig: {searches: [., _a._tcp.example.com, a, b, c, d, e], nameservers: [10.2.0.1, 10.2.0.2, 10.2.0.3]}}}
+    - try: {spec: {dnsConfig: {nameservers: [10.2.0.1, 10.2.0.2, 10.2.0.3, 10.2.0.4]}}}
+    - try: {spec: {volumes: [{name: a, projected: {sources: [{secret: &file {name: a, items: [{key: a, path: a}]}}, {configMap: *file}]}}]}}
+    - try: {spec: {overhead: {cpu: "1"}}}
+    - try: {spec: {preemptionPolicy: Never}}
+    - try: &questionable
+        spec:
+          {terminationGracePeriodSeconds: -1, nodeSelector: {beta.kubernetes.io/os: a, kubernetes.io/os: a}, imagePullSecrets: [{name: a}, {name: a}], affinity: *near,
+           hostAliases: [{ip: 10.2.0.1}, {ip: 10.2.0.1}], topologySpreadConstraints: [{maxSkew: 1, topologyKey: zone, whenUnsatisfiable: DoNotSchedule}],
+           initContainers: [{name: i, image: i, resources: {limits: {memory: 100m, cpu: 100m}}, env: [{name: A}, {name: A, value: "$(A):b"}, {name: A, value: $(A)}, {name: A, value: b}]}]}
+    - create: {kind: Deployment, spec: *workload}
+    - merge: {spec: {template: *questionable}}
+    - apply?fieldManager=a: {spec: {minReadySeconds: 1}}
+    - merge/status: {<<: *label, status: {collisionCount: 2}}
+    - merge/status: {status: {collisionCount: 1}}
+    - try: {spec: {selector: {matchLabels: {app: db}}}}
+    - use: {kind: CronJob, spec: {schedule: "@every 1h", jobTemplate: {spec: {template: *once}}}}
+    - try: {spec: {jobTemplate: {spec: {template: *questionable}}}}
+    - try: {spec: {schedule: "CRON_TZ=UTC 0 0 * * *"}}
+    - try: {spec: {schedule: "0 0 0 * * *"}}
+    - create: {kind: Job, spec: {completionMode: Indexed, completions: 3, template: *once, successPolicy: {rules: [{succeededIndexes: "0,1-2", succeededCount: 3}]}}}
+    - try: {spec: {successPolicy: {rules: [{succeededIndexes: 1-3}]}}}
+    - try: {spec: {successPolicy: {rules: [{succeededIndexes: "1,0"}]}}}
+    - try: {spec: {podFailurePolicy: {rules: [{action: Count, onExitCodes: {operator: NotIn, values: [1, 1]}}]}}}
+    - try: {spec: {template: {spec: {initContainers: [*sidecar]}}, podFailurePolicy: {rules: [{action: Count, onExitCodes: {containerName: s, operator: NotIn, values: [0, 1]}}]}}}
+    - merge: {spec: {template: *label}}
+    - merge/status: {status: {succeeded: 2, completedIndexes: "0,1"}}
+    - merge/status?dryRun=All: &fewer {status: {succeeded: 1, completedIndexes: "0"}}
+    - merge: {spec: {parallelism: 3}}
+    - merge/status?dryRun=All: *fewer
+    - create: {kind: ConfigMap, metadata: {annotations: {Example.com/A: a}}, data: {.a_B: ""}, binaryData: {b: YQ==}, immutable: true}
+    - merge: {binaryData: {b: Yg==}}
+    - merge: *label
+    - try: {data: {b: a}}
+    - try: {data: {..a: a}}
+    - try: {metadata: {annotations: {a b: a}}}
+    - try: {metadata: {finalizers: [orphan, foregroundDeletion]}}
+    - try: {metadata: {ownerReferences: [*owner, {<<: *owner, uid: b}]}}
+    - create: {kind: Secret, type: kubernetes.io/ssh-auth}
+    - create: {kind: Node, spec: {taints: [{key: a, effect: NoSchedule}, {key: a, value: b, effect: NoSchedule}]}}
+    - create: {kind: PersistentVolume, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, csi: {driver: a, volumeHandle: a}}}
+    - merge: {spec: {csi: {controllerExpandSecretRef: {name: a, namespace: a}}, nodeAffinity: {required: {nodeSelectorTerms: [*term]}}}}
+    - merge: {spec: {csi: {controllerExpandSecretRef: {name: b, namespace: a}}}}
+    - merge: {spec: {csi: {volumeHandle: b}}}
+    - merge: {spec: {nodeAffinity: null}}
   budgets:
     - create: {<<: *pod, spec: {<<: *spec, nodeName: n1}}
     - merge/status: *running

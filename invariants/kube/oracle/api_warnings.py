@@ -1,0 +1,41 @@
+"""The fields of a valid pod spec that the API server warns about (``pkg/api/pod/warnings.go``)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.kube.oracle.api_objects import amount, at, structs_in
+
+_DEPRECATED = re.compile(r"(failure-domain\.)?beta\.kubernetes\.io/.*|node-role.*/master")
+
+
+def questionable_fields(obj: Any) -> Iterator[str]:
+    """Yield the path of each such field in a pod or workload."""
+    for type, path, part in structs_in(obj):
+        name = type.rpartition("/")[2]
+        if name in ("TopologySpreadConstraint", "PodAffinityTerm") and "labelSelector" not in part:
+            yield f"{path}labelSelector"
+        elif name == "PodSpec":
+            if at(part, "terminationGracePeriodSeconds", 0) < 0:
+                yield f"{path}terminationGracePeriodSeconds"
+            for label in filter(_DEPRECATED.fullmatch, at(part, "nodeSelector", ())):
+                yield f"{path}nodeSelector[{label}]"
+            for field, key in (("imagePullSecrets", "name"), ("hostAliases", "ip")):
+                keys = [each.get(key) for each in at(part, field, ())]
+                yield from (
+                    f"{path}{field}[{n}].{key}"
+                    for n, e in enumerate(keys)
+                    if not e or e in keys[:n]
+                )
+        elif name == "Container":
+            for side in ("limits", "requests"):
+                for key in ("memory", "ephemeral-storage"):
+                    if amount(at(part, f"resources.{side}.{key}", 0)) % 1000:
+                        yield f"{path}resources.{side}[{key}]"
+            for number, each in enumerate(env := at(part, "env", ())):
+                own, value = f"$({each['name']})", each.get("value", "")
+                is_extension = own in value and own != value
+                if not is_extension and any(e["name"] == each["name"] for e in env[:number]):
+                    yield f"{path}env[{number}]"
