@@ -111,7 +111,7 @@ Audit|Deny|Warn \w+.validationActions
 
 _CONFLICTS = """
 Pod: spec.nodeName spec.schedulingGates
-PodTemplateSpec: spec.ephemeralContainers
+PodTemplateSpec: spec.ephemeralContainers.name
 PodSpec: hostPID shareProcessNamespace; dnsPolicy=None !dnsConfig.nameservers
 PodSpec: hostUsers=False hostNetwork; hostUsers=False hostPID; hostUsers=False hostIPC
 PodSpec: hostUsers=False containers.volumeDevices; hostnameOverride hostNetwork
@@ -127,8 +127,7 @@ PodSpec: initContainers.startupProbe !initContainers.restartPolicy=Always
 PodSpec: initContainers.readinessProbe !initContainers.restartPolicy=Always
 PodSpec: initContainers.livenessProbe !initContainers.restartPolicy=Always
 PodSpec: initContainers.lifecycle !initContainers.restartPolicy=Always
-PodSpec: containers.lifecycle.preStop.sleep.seconds>terminationGracePeriodSeconds
-PodSpec: initContainers.lifecycle.preStop.sleep.seconds>terminationGracePeriodSeconds
+Pod: spec.containers.lifecycle.preStop.sleep.seconds>spec.terminationGracePeriodSeconds
 Container: volumeMounts.mountPropagation=Bidirectional !securityContext.privileged
 Container: restartPolicyRules !restartPolicy; readinessProbe.terminationGracePeriodSeconds
 Container: livenessProbe.successThreshold>1; startupProbe.successThreshold>1
@@ -172,7 +171,7 @@ JobSpec: podFailurePolicy template.spec.restartPolicy=OnFailure; manualSelector 
 JobSpec: podFailurePolicy podReplacementPolicy=TerminatingOrFailed
 JobSpec: successPolicy.rules.succeededCount>completions
 PodFailurePolicyRule: onExitCodes onPodConditions; onExitCodes.operator=In onExitCodes.values=0
-CronJobSpec: timeZone=Local; jobTemplate.spec.selector
+CronJobSpec: timeZone=Local; jobTemplate.spec.manualSelector; jobTemplate.spec.selector
 HorizontalPodAutoscalerSpec: minReplicas>maxReplicas
 HorizontalPodAutoscalerSpec: !scaleTargetRef.apiVersion !scaleTargetRef.kind=ReplicationController
 MetricSpec: resource pods
@@ -208,6 +207,9 @@ ExactDeviceRequest DeviceSubRequest: allocationMode=All count>0
 ResourceSliceSpec: nodeName allNodes; nodeName nodeSelector; allNodes nodeSelector
 ResourceClaimStatus: reservedFor !allocation
 QueuingConfiguration: queues handSize>queues
+ResourceQuotaSpec: scopes=NotTerminating hard.services
+PriorityClass: metadata.name=system-other
+Event: regarding !type=Normal|Warning eventTime; eventTime !action; regarding series !series.count>1
 Role: rules.nonResourceURLs
 Namespace: status.phase=Terminating !metadata.deletionTimestamp
 JSONSchemaProps: !type !x-kubernetes-preserve-unknown-fields !x-kubernetes-int-or-string;

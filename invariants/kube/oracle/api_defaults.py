@@ -311,7 +311,7 @@ def _service(service: Any, old: Any, listed: Lister) -> None:
         addresses = [spec["clusterIP"], *spec["clusterIPs"][1:], ALLOCATED]
         spec["clusterIPs"] = addresses[: 1 if is_headless else count]
     settle(has_node_ports or spec.get("externalIPs"), externalTrafficPolicy="Cluster")
-    settle(is_balanced, allocateLoadBalancerNodePorts=True)
+    settle(is_balanced, allocateLoadBalancerNodePorts=True, loadBalancerClass=None)
     is_checked = is_balanced and spec["externalTrafficPolicy"] == "Local"
     settle(is_checked, healthCheckNodePort=was.get("healthCheckNodePort", ALLOCATED))
     affinity = {"clientIP": {"timeoutSeconds": 10800}}

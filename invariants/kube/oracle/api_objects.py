@@ -163,9 +163,23 @@ def owned_value(data: Any, path: OwnedPath) -> Any:
     return data
 
 
-def applied(old: Any, body: Any, manager: tuple[str, str, str]) -> Any:
+def _merged_by(schema: Any, old: Any, new: Any) -> Any:
+    """Merge by a custom resource's schema. Items with the same keys are replaced."""
+    if isinstance(new, dict) and isinstance(old, dict):
+        return old | {
+            k: _merged_by(at(schema, f"properties.{k}", {}), old.get(k), v) for k, v in new.items()
+        }
+    if old and schema.get("x-kubernetes-list-type") in ("set", "map"):
+        keys = schema.get("x-kubernetes-list-map-keys")
+        return list({str([*map(e.get, keys)] if keys else e): e for e in (*old, *new)}.values())
+    return new
+
+
+def applied(old: Any, body: Any, manager: tuple[str, str, str], schema: Any = None) -> Any:
     """Return the result of an apply: it also removes what only its manager owned and now omits."""
-    result = copy_of(merge_patched(old, body, type_of(body)))
+    result = copy_of(
+        _merged_by(schema, old, body) if schema else merge_patched(old, body, type_of(body))
+    )
     own, foreign = owned_paths(old, manager)
     for path in sorted(own - foreign):
         path = path[:-1] if path[-1] == "." else path

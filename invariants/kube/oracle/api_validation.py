@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.api_constraints import (
 from wavetank.invariants.kube.oracle.api_custom import pruned_and_defaulted, schema_errors
 from wavetank.invariants.kube.oracle.api_defaults import containers_in, qos_class
 from wavetank.invariants.kube.oracle.api_objects import (
+    ALLOCATED,
     amount,
     at,
     by_struct,
@@ -79,9 +80,10 @@ def _selects_template(spec: Any) -> bool:
     selector = at(spec, "selector", {})
     wanted = selector.get("matchLabels", {} if "matchExpressions" in selector else selector)
     labels = at(spec, "template.metadata.labels", {})
-    return wanted.items() <= labels.items() and {*values_at(selector, "matchExpressions.key")} <= {
-        *labels
-    }
+    terms = values_at(selector, "matchExpressions")
+    return wanted.items() <= labels.items() and all(
+        e["key"] in labels for e in terms if e["operator"] in ("In", "Exists")
+    )
 
 
 _SECRET_KEYS = {"tls": "tls.key", "ssh-auth": "ssh-privatekey", "dockercfg": ".dockercfg"}
@@ -89,6 +91,7 @@ _NAME_FORMATS = {
     **dict.fromkeys(("Namespace", "Service", "StatefulSet"), "label"),
     **dict.fromkeys(("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding"), "segment"),
     **dict.fromkeys(("PodDisruptionBudget", "CertificateSigningRequest", "Event"), "segment"),
+    **dict.fromkeys(("IPAddress", "APIService"), "segment"),
 }
 
 _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
@@ -178,9 +181,8 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
             for name, limit in at(it, "limits", {}).items()
         ),
     },
-    "DeploymentSpec ReplicaSetSpec StatefulSetSpec DaemonSetSpec ReplicationControllerSpec JobSpec": {
-        "selector matches the template": _selects_template
-    },
+    "DeploymentSpec ReplicaSetSpec StatefulSetSpec DaemonSetSpec JobSpec "
+    "ReplicationControllerSpec": {"selector matches the template": _selects_template},
     "Job": {"metadata.name fits a label": lambda it: len(at(it, "metadata.name")) <= 63},
     "JobSpec": {
         "succeededIndexes increase up to completions": lambda it: all(
@@ -194,7 +196,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
     "CronJob": {
         "metadata.name has at most 52 characters": lambda it: len(at(it, "metadata.name")) <= 52,
         "spec.schedule has five fields": lambda it: re.fullmatch(
-            r"@.*|[^ =]+( \S+){4}", at(it, "spec.schedule")
+            r"@.*|[^ =]+( +\S+){4}", at(it, "spec.schedule")
         ),
     },
     "PersistentVolumeClaimSpec PersistentVolumeSpec": {
@@ -202,7 +204,8 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
             "ReadWriteOncePod" not in it["accessModes"] or len(it["accessModes"]) == 1
         ),
         "a volume has a source": lambda it: (
-            "capacity" not in it or {"csi", "hostPath", "local", "iscsi"} & {*it}
+            "capacity" not in it
+            or any("Source" in field_of("core/v1/PersistentVolumeSpec", key).type for key in it)
         ),
         "dataSource matches dataSourceRef": lambda it: (
             len({str(it[e]) for e in it if "dataSource" in e}) < 2
@@ -214,9 +217,20 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         )
     },
     "ServiceSpec": {
+        "ipFamilies match clusterIPs": lambda it: all(
+            ip in ("None", ALLOCATED) or (":" in ip) == (family == "IPv6")
+            for ip, family in zip(at(it, "clusterIPs", ()), at(it, "ipFamilies", ()), strict=False)
+        ),
+        "ports have different node ports": lambda it: _is_unique(
+            [
+                (e["nodePort"], e["protocol"])
+                for e in at(it, "ports", ())
+                if isinstance(e.get("nodePort"), int)
+            ]
+        ),
         "ports differ": lambda it: _is_unique(
             [(e["port"], e["protocol"]) for e in at(it, "ports", ())]
-        )
+        ),
     },
     "EndpointSlice": {
         "addresses are of the addressType": lambda it: all(
@@ -307,6 +321,8 @@ def object_errors(obj: Any) -> Iterator[str]:
     for type, path, part in structs_in(obj):
         if _UNCHECKED_PATHS.search(path):
             continue
+        if obj["kind"] == "StatefulSet":  # its controller overwrites these two
+            part = part | dict.fromkeys(("hostname", "subdomain"))
         name, fields = type.rpartition("/")[2], struct(type)
         for key, value in part.items():
             if (
@@ -411,6 +427,8 @@ def _changed_fields(old: Any, new: Any) -> set[str]:
 def _pod_resize(old: Any, new: Any, subresource: str) -> Iterator[str]:
     if qos_class(old) != qos_class(new) or at(old, "os.name") == "windows":
         yield f"a {subresource} keeps the QoS class, and needs Linux"
+    if {*at(old, "resources.limits", ())} - {*at(new, "resources.limits", ())}:
+        yield "the pod's own limits stay"
     for was, now in zip(containers_in(old), containers_in(new), strict=True):
         is_running = was in old["containers"] or was.get("restartPolicy") == "Always"
         for each in differences(was, now, Field("core/v1/Container")):

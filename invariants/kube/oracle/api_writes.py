@@ -48,6 +48,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.same import once
 
 _BUILT_IN_NAMESPACES = ("", "default", "kube-system")
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 _CREATED_BY_PUT = ("Service", "Endpoints", "Event", "Lease", "LimitRange")
 
 _BAD_OPTIONS = (
@@ -73,7 +74,7 @@ class Exchange:
     def __init__(self, seen: Exchanged, plane: ControlPlane) -> None:
         self.seen, self.sent, self.plane = seen, seen.sent, plane
         self.query = dict(parse_qsl(self.sent.query))
-        self.old, self.response = thaw(seen.old), thaw(seen.body)
+        self.old = thaw(seen.old)
         self.body: Any = json_value(self.sent.body) if self.sent.body else None
         self.is_accepted = seen.code < 400
         self.options = self.body if self.sent.method == "DELETE" else at(self.body, "deleteOptions")
@@ -82,6 +83,11 @@ class Exchange:
         self.is_create = self.sent.method == "POST" and not self.sent.subresource
         self.sends_object = self.is_create or self.sent.method in ("PUT", "PATCH")
         self.manager = (self.query.get("fieldManager", ""), "Apply", self.sent.subresource)
+
+    @cached_property
+    def response(self) -> Any:
+        """The body of the response."""
+        return thaw(self.seen.body)
 
     @cached_property
     def is_predictable(self) -> bool:
@@ -110,7 +116,7 @@ class Exchange:
         if not type:
             return body or old
         if type == "apply":
-            return applied(old, body, self.manager)
+            return applied(old, body, self.manager, custom_schema(body, self.listed))
         if type == "json":
             return json_patched(old, body)
         return merge_patched(old, body, type_of(old) if type == "strategic" else "")
@@ -134,6 +140,9 @@ class Exchange:
                 if key in obj["spec"]
             }
             obj = merge_patched(old, {"spec": sizes})
+            obj["spec"] |= {
+                key: self.requested["spec"].get(key) for key in {"resources"} & {*obj["spec"]}
+            }
         elif part:
             key = "replicas" if part == "scale" else "ephemeralContainers"
             obj = merge_patched(old, {"spec": {key: obj["spec"].get(key)}})
@@ -168,6 +177,14 @@ class Exchange:
         for key in ("uid", "resourceVersion") if old and not self.is_create else ():
             if preconditions.get(key) not in (None, old["metadata"][key]):
                 yield 409, f"the object has another {key}"
+        if (
+            sent.method == "PUT"
+            and old
+            and self.body
+            and not type_of(old)
+            and not preconditions.get("resourceVersion")
+        ):
+            yield 422, "an update of a custom resource needs a resourceVersion"
         if sent.subresource == "binding":
             for path in ("spec.nodeName", "spec.schedulingGates", "metadata.deletionTimestamp"):
                 if at(old, path):
@@ -221,6 +238,18 @@ class Exchange:
                     yield 422 if self.sent.type else 400, f"{prefix}{key} is unknown"
         obj, old = self.expected, self.old
         yield from ((422, why) for why in object_errors(obj))
+        if obj["kind"] == "Service" and not self.sent.subresource:
+            sent, was = (
+                at(each, "spec.ipFamilies")
+                for each in (self.requested, None if self.is_create else old)
+            )
+            if (
+                sent
+                and sent != was
+                and len(sent) != len(at(obj, "spec.ipFamilies", sent))
+                and (was or sent[1:])
+            ):
+                yield 422, "only ipFamilyPolicy adds or removes an IP family"
         yield from ((403, why) for why in self._denials(None if self.is_create else old))
         if self.is_create or old is None:
             yield from self._creation_rejections(obj)
@@ -230,6 +259,11 @@ class Exchange:
         for path in sorted(owned_paths(old, self.manager)[1]) if is_careful else ():
             value = owned_value(self.body, path)
             is_written = path[-1] != "." and (path[0] == "f:status") == bool(self.sent.subresource)
+            last = at(old, "metadata.annotations", {}).get(LAST_APPLIED, "{}")
+            if self.manager[0] == "kubectl" and owned_value(json_value(last), path) == owned_value(
+                old, path
+            ):
+                continue  # it takes over from its client-side apply
             if is_written and value not in (None, owned_value(old, path)):
                 yield 409, f"another manager owns {'.'.join(each[2:] for each in path)}"
 

@@ -23,8 +23,14 @@ from wavetank.invariants.kube.oracle.api_objects import (
 )
 from wavetank.invariants.kube.oracle.api_validation import object_errors
 from wavetank.invariants.kube.oracle.api_warnings import questionable_fields
-from wavetank.invariants.kube.oracle.api_writes import Exchange, exchange_of, node_ports
+from wavetank.invariants.kube.oracle.api_writes import (
+    LAST_APPLIED,
+    Exchange,
+    exchange_of,
+    node_ports,
+)
 from wavetank.invariants.kube.oracle.state import has_http_requests
+from wavetank.model.api.json_text import json_value
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.schema.openapi import Field, struct
 from wavetank.model.api.wire import thaw
@@ -43,6 +49,7 @@ _WITHOUT_SERVER_FIELDS = {
             (
                 "deprecated.daemonset.template.generation",
                 "kubernetes.io/limit-ranger",
+                LAST_APPLIED,
                 "wavetank.dev/ephemeral-claims",
             )
         ),
@@ -72,14 +79,6 @@ def apiserver_rejects_exactly_invalid_requests(
     """A request fails if and only if a precondition, validation or admission forbids it."""
     it = exchange_of(observed[0], before)
     if not it.is_predictable:
-        if (
-            it.seen.code >= 500
-            and it.is_create
-            and not at(it.body, "metadata.resourceVersion")
-            and not it.listed("ValidatingWebhookConfiguration")
-            | it.listed("MutatingWebhookConfiguration")
-        ):
-            yield f"{it.seen.sentence()}: {it.response.get('message')}"
         is_object = it.is_accepted and it.sends_object and not it.sent.subresource
         reasons = [(422, why) for why in object_errors(it.response)] if is_object else []
     else:
@@ -197,9 +196,14 @@ def _metadata_errors(it: Exchange) -> Iterator[str]:
             yield from differences(
                 was + is_new, metadata.get("generation"), Field(""), ".metadata.generation"
             )
+    if at(it.body, "metadata.managedFields") == [{}] and metadata.get("managedFields"):
+        yield "managedFields is not reset"
     if it.sent.type != "apply":
         yield from _update_ownership_errors(it)
         return
+    last = at(metadata, "annotations", {}).get(LAST_APPLIED)
+    if last and it.manager[0] == "kubectl" and json_value(last) != it.body:
+        yield "the last applied configuration is out of date"
     own = owned_paths(it.response, it.manager)[0]
     for path in sorted(own):
         is_reset = (path[0] == "f:status") != bool(it.sent.subresource)
@@ -307,4 +311,5 @@ def warnings_name_questionable_fields(
     if type and is_new and (obj["kind"] != "Pod" or not it.old):
         found = set(re.findall(r'299 - "(spec\.[^ ]+): ', warnings))
         for path in sorted(found ^ set(questionable_fields(obj))):
-            yield f"{it.seen.sentence()} with {'a needless' if path in found else 'no'} warning about {path}"
+            which = "a needless" if path in found else "no"
+            yield f"{it.seen.sentence()} with {which} warning about {path}"

@@ -56,7 +56,6 @@ _WELL_KNOWN_PORTS = (22, 443, 2379, 6443, 10250, 10256)
 _SKIPPED = re.compile(
     r"(ObjectMeta|JSONSchemaProps|\w*Condition(?<!MatchCondition))\..+|\w+\.(kind|apiVersion|nodePort)"
 )
-_DEPENDENT = re.compile("|".join(sample_file("sessions")["dependent"].split()))
 
 
 @cache
@@ -120,6 +119,8 @@ def other_value(type: str, key: str, value: Any = None) -> Any:
         values = [{"matchExpressions": [{"key": "app", "operator": "Exists"}]}]
     elif field.type == "{}string" and value:
         values = [value | {"other": "a"}]
+    elif isinstance(value, dict) and "name" in value and key != "os":
+        values = [value | {"name": "other"}]
     elif field.type in ("int32", "int64"):
         values = [value + 1] if value else [*values, 1]
     parts = [part for _, _, part in _occurrences().get(inner, ())]
@@ -191,8 +192,8 @@ def _making(condition: str, truth: bool, type: str, part: Any) -> Probe:
     }
 
 
-def _conflict_probes(type: str, conditions: list[str]) -> Iterator[tuple[int, Probe]]:
-    """Yield a probe that meets all conditions, and those that meet all but one."""
+def _conflict_probes(type: str, conditions: list[str]) -> Iterator[tuple[int, bool, Probe]]:
+    """Yield (sample, whether it spares one, probe) to meet all conditions, or all but one."""
     index, path, part = max(
         _occurrences()[type], key=lambda each: sum(_closeness(c, each[2]) for c in conditions)
     )
@@ -201,7 +202,7 @@ def _conflict_probes(type: str, conditions: list[str]) -> Iterator[tuple[int, Pr
         for each in conditions:
             probe |= _making(each, each != spared, type, changed(part, probe))
         if probe and not (spared and spared[0] != "!" and holds(spared, part)):
-            yield index, {(*path, *key): value for key, value in probe.items()}
+            yield index, bool(spared), {(*path, *key): value for key, value in probe.items()}
 
 
 def _closeness(condition: str, part: Any) -> int:
@@ -212,7 +213,7 @@ def _closeness(condition: str, part: Any) -> int:
 
 @cache
 def field_probes() -> list[tuple[list[Probe], list[Probe]]]:
-    """Return, for each sample object, the probes with a malformed value and the others.
+    """Return, for each sample object, the probes that break a constraint, and the others.
 
     A field is probed in the smallest object that sets it. The ports of a Service are probed for
     each type of Service.
@@ -232,8 +233,8 @@ def field_probes() -> list[tuple[list[Probe], list[Probe]]]:
                         found[index][1].append({(*path, key): value})
         name = type.rpartition("/")[2]
         for conditions in conflicts().get(name, ()) if name != "JSONSchemaProps" else ():
-            for index, probe in _conflict_probes(type, conditions):
-                found[index][1].append(probe)
+            for index, is_spared, probe in _conflict_probes(type, conditions):
+                found[index][is_spared].append(probe)
     return found
 
 
@@ -241,8 +242,8 @@ _EVERYWHERE = ("ServicePort.port", "SecretReference.name", "SecretReference.name
 
 
 def is_dependent(name: str) -> bool:
-    """Return whether the valid values of a ``Struct.field`` depend on rules that are not restated."""
-    return bool(_DEPENDENT.fullmatch(name))
+    """Return whether a ``Struct.field`` is subject to rules that are not restated."""
+    return bool(re.fullmatch(sample_file("sessions")["dependent"].replace(" ", "|"), name))
 
 
 def packed(

@@ -179,7 +179,7 @@ def _variants(index: int) -> Iterator[Step]:
         yield "mistake", each
 
 
-def _update_probes(index: int) -> Iterator[Probe]:
+def _update_probes(index: int, stored: Any) -> Iterator[Probe]:
     """Change each top-level spec field, in the first object of its kind that has or may have it."""
     obj = sample_objects()[index]
     path = ("spec",) if "spec" in obj else ()
@@ -192,16 +192,11 @@ def _update_probes(index: int) -> Iterator[Probe]:
     for key, field in struct(type).items():
         host = next((each for each in specs if key in each), specs[0])
         is_chosen = host is obj.get("spec", obj) and (key in host or "/" not in field.type)
-        if (
-            is_chosen
-            and not is_gated(type, key)
-            and key not in ("apiVersion", "kind", "metadata", "template")
-            and not is_dependent(qualified(type, key))
-        ):
-            if (
-                value := other_value(type, key, _as_stored(obj).get("spec", obj).get(key))
-            ) is not None:
-                yield {(*path, key): value}
+        if not is_chosen or key in ("apiVersion", "kind", "metadata", "template"):
+            continue
+        value = other_value(type, key, stored.get("spec", stored).get(key))
+        if value is not None and not is_gated(type, key) and not is_dependent(qualified(type, key)):
+            yield {(*path, key): value}
 
 
 def _status_steps(index: int, spec_change: Any) -> Iterator[Step]:
@@ -224,7 +219,7 @@ def _life_cycle(index: int) -> Iterator[Step]:
         new = _as_stored(new)
         return not any(object_errors(new)) and not any(update_errors(old, new, ""))
 
-    valid, invalid = packed(obj, _update_probes(index), is_allowed)
+    valid, invalid = packed(obj, _update_probes(index, old), is_allowed)
     patches = [_patch(obj, each) for each in (*valid, *invalid)]
     yield "create", obj
     yield from (("merge?dryRun=All", each) for each in patches)
@@ -232,7 +227,7 @@ def _life_cycle(index: int) -> Iterator[Step]:
         yield from _status_steps(index, patches[0] if patches else {})
     yield "put", None
     if _is_first_of_kind(index):
-        yield "apply?fieldManager=a", {"metadata": {"labels": {"applied": "a"}}}
+        yield "apply?fieldManager=a&dryRun=All", {"metadata": {"labels": {"applied": "a"}}}
     for path in sample_file("sessions")["selectable"].get(type_of(obj), "").split():
         if (value := at(obj, path)) is not None:
             yield f"list?fieldSelector={path}={json.dumps(value).strip(chr(34))}", None

@@ -136,6 +136,7 @@ sessions:
     - strategic: {spec: {template: {spec: {containers: [{name: d, image: d, args: [z], env: [{name: B, value: b}, {name: A, value: null}]}]}}}}
     - strategic: {spec: {template: {metadata: {annotations: {a: null, b: c}}, spec: {nodeSelector: {a: null}}}}}
     - strategic: {spec: {template: {spec: {containers: [{name: d, $patch: delete}]}}}}
+    - strategic?dryRun=All: {spec: {template: {spec: {$setElementOrder/containers: [{name: c}, {name: e}], containers: [{name: e, image: e}]}}}}
     - strategic: {spec: {strategy: {type: Recreate}}}
     - strategic: {spec: {strategy: {$retainKeys: [type], type: Recreate}}}
     - strategic: {metadata: {finalizers: [example.com/a, example.com/b]}, spec: {template: {metadata: {labels: {$patch: replace, app: web, e: ""}}}}}
@@ -196,6 +197,33 @@ sessions:
     - apply?fieldManager=a: *served
     - apply?fieldManager=b: {spec: {selector: {c: d}}}
 
+    - apply?fieldManager=a: {spec: {type: NodePort, ports: *ports}}
+    - create: {kind: ConfigMap, metadata: {name: old, annotations: {kubectl.kubernetes.io/last-applied-configuration: '{"apiVersion":"v1","kind":"ConfigMap","data":{"a":"b"}}'}}, data: {a: b, c: d}}
+    - apply?fieldManager=kubectl&dryRun=All: {data: {c: e}}
+    - apply?fieldManager=kubectl&dryRun=All: {data: {a: c}}
+    - merge?dryRun=All: {metadata: {managedFields: [{}]}}
+  families:
+    - create: {kind: Service, spec: {type: LoadBalancer, loadBalancerClass: a, externalTrafficPolicy: Local, ipFamilyPolicy: PreferDualStack, ports: *ports}}
+    - try: {spec: {ipFamilyPolicy: SingleStack, ipFamilies: [IPv4, IPv6]}}
+    - try: {spec: {ipFamilyPolicy: null, ipFamilies: [IPv6], clusterIP: 10.0.0.9}}
+    - try: {spec: {ipFamilyPolicy: RequireDualStack, ipFamilies: [IPv6], loadBalancerSourceRanges: [" 10.0.0.0/8 "]}}
+    - try: {spec: {loadBalancerClass: a/b/c}}
+    - try: {spec: {ports: [&tcp {name: a, port: 53, nodePort: 30053}, {<<: *tcp, name: b, protocol: UDP}, {name: c, port: 1, protocol: SCTP}]}}
+    - try: {spec: {ports: [*tcp, {<<: *tcp, name: b, port: 54}]}}
+    - merge?dryRun=All: {spec: {ipFamilies: [IPv4]}}
+    - merge?dryRun=All: {spec: {ipFamilies: [IPv6, IPv4]}}
+    - merge?dryRun=All: {spec: {clusterIP: 10.0.0.9}}
+    - merge?dryRun=All: {spec: {loadBalancerClass: b}}
+    - merge?dryRun=All: {spec: {healthCheckNodePort: 30054}}
+    - merge?dryRun=All: {spec: {allocateLoadBalancerNodePorts: false}}
+    - merge?dryRun=All: {spec: {type: NodePort}}
+    - merge?dryRun=All: {spec: {type: ClusterIP, externalIPs: [192.0.2.1]}}
+    - merge?dryRun=All: {spec: {type: ExternalName, externalName: a}}
+    - put: {spec: {ipFamilyPolicy: null}}
+    - merge: {spec: {ports: [{port: 81, nodePort: 30055}]}}
+    - delete:
+    - create: {kind: Service, metadata: {name: headless}, spec: {clusterIP: None, selector: {a: b}, externalIPs: [192.0.2.1]}}
+    - merge: {spec: {externalIPs: null, ipFamilyPolicy: RequireDualStack}}
   collections:
     - create: {kind: Pod, metadata: {name: a, labels: {app: web, size: "2"}}, spec: {<<: *spec, nodeName: n1, terminationGracePeriodSeconds: 5}}
     - create: {kind: Pod, metadata: {name: a, namespace: kube-system, labels: {app: web}}, spec: *spec}
@@ -437,6 +465,8 @@ sessions:
     - try: {spec: {priorityClassName: system-node-critical}}
     - try: {spec: {priorityClassName: missing}}
     - try: {spec: {priority: 7}}
+    - try: {spec: {priorityClassName: usual, priority: -5}}
+    - try: {spec: {runtimeClassName: x, overhead: {cpu: "1"}}}
     - try: {spec: {runtimeClassName: x, nodeSelector: {c: d}}}
     - try: {spec: {runtimeClassName: x, nodeSelector: {a: c}}}
     - create: {kind: LimitRange, spec: {limits: [{type: Container, min: {cpu: 100m}, max: {cpu: "2"}, default: {cpu: "1"}, defaultRequest: {cpu: 200m}}]}}
@@ -512,6 +542,10 @@ sessions:
     - apply?fieldManager=a: {spec: {port: 80, replicas: 2}}
     - apply?fieldManager=a&force=true: {spec: {port: 80, replicas: 2}}
     - apply?fieldManager=a: {spec: {flag: b}}
+    - apply?fieldManager=b: {spec: {tags: [a], free: {a: {b: 1}}}}
+    - apply?fieldManager=c&dryRun=All: {spec: {tags: [b], crew: [{name: c}], free: {a: {c: 1}}}}
+    - apply/status?fieldManager=c: {spec: {flag: c}, status: {port: 1}}
+    - put: {}
     - list?fieldSelector=spec.size=small:
     - list?watch=true&fieldSelector=spec.size=small:
     - delete?dryRun=All:
@@ -521,8 +555,9 @@ sessions:
     - create: {kind: HorizontalPodAutoscaler, spec: {scaleTargetRef: *scaled, maxReplicas: 2}}
     - use: {kind: HorizontalPodAutoscaler, apiVersion: autoscaling/v1}
     - merge: {spec: {targetCPUUtilizationPercentage: 60}}
+    - merge: {metadata: {annotations: {a: b}}}
     - merge/status: {status: {currentCPUUtilizationPercentage: 1, currentReplicas: 1}}
-    - create: &canoes
+    - create:
         kind: CustomResourceDefinition
         metadata: {name: canoes.example.com}
         spec:
@@ -652,6 +687,12 @@ sessions:
     - create: {kind: Pod, metadata: {name: static, annotations: {kubernetes.io/config.mirror: a}}, spec: {nodeName: n1, containers: [*sized]}}
     - strategic/resize: *two
     - strategic/ephemeralcontainers: *debug
+    - strategic: {spec: {containers: [{name: d, image: d}]}}
+    - create: {kind: Pod, metadata: {name: whole}, spec: {containers: [*sized], resources: {requests: {cpu: "1", memory: 1Mi}, limits: {memory: 2Mi}}}}
+    - merge/resize?dryRun=All: {spec: {resources: {requests: {cpu: "2"}}}}
+    - merge/resize?dryRun=All: {spec: {resources: {limits: null}}}
+    - create: {kind: Pod, metadata: {name: exact}, spec: {containers: [*exact]}}
+    - strategic/resize: {spec: {containers: [{name: c, resources: {limits: {cpu: "2"}}}]}}
     - create: {kind: Pod, metadata: {name: windows}, spec: {os: {name: windows}, containers: [*sized]}}
     - strategic/resize: *two
     - create: {kind: Pod, metadata: {name: gated}, spec: {<<: *spec, schedulingGates: [{name: a}], tolerations: [&tolerated {operator: Exists, effect: NoExecute, tolerationSeconds: 5}]}}
@@ -720,6 +761,10 @@ sessions:
     - try: {spec: {serviceAccount: a, dnsConfig: {searches: [., _a._tcp.example.com, a, b, c, d, e], nameservers: [10.2.0.1, 10.2.0.2, 10.2.0.3]}}}
     - try: {spec: {dnsConfig: {nameservers: [10.2.0.1, 10.2.0.2, 10.2.0.3, 10.2.0.4]}}}
     - try: {spec: {volumes: [{name: a, projected: {sources: [{secret: &file {name: a, items: [{key: a, path: a}]}}, {configMap: *file}]}}]}}
+    - try: {spec: {runtimeClassName: missing}}
+    - try: {metadata: {generateName: a-, annotations: {controller.kubernetes.io/pod-deletion-cost: "-2147483648"}}}
+    - container: {env: [{name: A, valueFrom: {fieldRef: {fieldPath: "metadata.annotations['Example.com/A']"}}}, {name: B, valueFrom: {fieldRef: {fieldPath: status.hostIPs}}}, {name: C, valueFrom: {resourceFieldRef: {resource: limits.hugepages-2Mi, divisor: 1Mi}}}]}
+    - try: {spec: {affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: zone, labelSelector: *ofweb, matchLabelKeys: [a], mismatchLabelKeys: [a]}]}}}}
     - try: {spec: {overhead: {cpu: "1"}}}
     - try: {spec: {preemptionPolicy: Never}}
     - try: &questionable
@@ -755,6 +800,10 @@ sessions:
     - try: {metadata: {annotations: {a b: a}}}
     - try: {metadata: {finalizers: [orphan, foregroundDeletion]}}
     - try: {metadata: {ownerReferences: [*owner, {<<: *owner, uid: b}]}}
+    - create: {kind: ResourceQuota, spec: {scopes: [BestEffort]}}
+    - merge: {spec: {scopes: [Terminating]}}
+    - create: {kind: PersistentVolumeClaim, spec: {<<: *claim, dataSource: &source {kind: PersistentVolumeClaim, name: a}, dataSourceRef: *source}}
+    - try: {spec: {dataSource: {name: b}}}
     - create: {kind: Secret, type: kubernetes.io/ssh-auth}
     - create: {kind: Node, spec: {taints: [{key: a, effect: NoSchedule}, {key: a, value: b, effect: NoSchedule}]}}
     - create: {kind: PersistentVolume, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, csi: {driver: a, volumeHandle: a}}}

@@ -6,13 +6,35 @@ import pytest
 
 from wavetank.defects.source_edit import SourceEdit, apply_edits
 from wavetank.extensions import invariants_for
+from wavetank.generation.api.probes import field_probes, packed
 from wavetank.generation.api.sessions import SUBJECT, session_names
 from wavetank.invariants.checker import Checker
 from wavetank.model.worlds.kube import KUBE
 from wavetank.scenarios.search import ScenarioSearch
 from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
 
+REJECTS = "apiserver_rejects_exactly_invalid_requests"
+STORES = "write_stores_requested_fields_and_defaults"
 FAULTS = [
+    (
+        "warnings_name_questionable_fields",
+        "relations",
+        "apiserver.warnings._hidden",
+        "own not in value",
+        "True",
+    ),
+    (REJECTS, "schemas", "apiserver.custom.custom_causes", '()}, "", old_data', '()}, "", ABSENT'),
+    (REJECTS, "quotas", "apiserver.admission.quota._charged", "> hard[name]", ">= hard[name]"),
+    (REJECTS, "limits", "apiserver.admission.limits._ranges", "about.old is not None", "False"),
+    (
+        REJECTS,
+        "options",
+        "apiserver.options.check_write_options",
+        "applies and not manager",
+        "False",
+    ),
+    (REJECTS, "subresources", "apiserver.pod_parts.with_part", "MIRROR in", "None in"),
+    (STORES, "apply", "apiserver.apply.apply", "manager == KUBECTL", "False"),
     (
         "apiserver_rejects_exactly_invalid_requests",
         "patches",
@@ -139,7 +161,7 @@ def test_every_session_is_a_seed():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted({each[1] for each in FAULTS} | {"workloads", "kinds-0"}))
+@pytest.mark.parametrize("name", session_names())
 def test_a_session_passes_on_the_model(name):
     assert not violated(session(name))
 
@@ -156,3 +178,23 @@ def test_a_fault_in_a_component_is_reported(invariant, recipe, script, function,
     with injected(function, old, new):
         assert violated(scenario, invariant) == [invariant]
     assert not violated(scenario, invariant)
+
+
+def test_probes_lie_on_both_sides_of_a_range():
+    broken, kept = (
+        {
+            value
+            for each in field_probes()
+            for probe in each[side]
+            for path, value in probe.items()
+            if path[-1] == "weight"
+        }
+        for side in (0, 1)
+    )
+    assert (broken, kept) == ({0, 101}, {100})  # the samples have the weight 1
+
+
+def test_valid_probes_share_an_object_unless_they_conflict():
+    probes = [{("a",): 1}, {("b",): 1}, {("a",): 2}, {("c",): 9}]
+    valid, invalid = packed({}, probes, lambda obj: sum(obj.values()) < 3)
+    assert (valid, invalid) == ([{"a": 1, "b": 1}, {"a": 2}], [{"c": 9}])
