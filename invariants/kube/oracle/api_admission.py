@@ -19,8 +19,8 @@ from wavetank.invariants.kube.oracle.quotas import (
     usage_increase,
 )
 from wavetank.model.api.codec import decode
-from wavetank.model.api.objects import decode_object
 from wavetank.model.api.pod import PodSpec
+from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.cluster import ControlPlane
 
 
@@ -105,7 +105,7 @@ def quota_denials(obj: Any, old: Any, plane: ControlPlane) -> Iterator[str]:
     quotas = plane.objects("ResourceQuota")
     if not quotas or obj["kind"] not in ("Pod", "Service", "PersistentVolumeClaim", "ConfigMap"):
         return
-    was, now = (each and decode_object(each) for each in (old, obj))
+    was, now = (each and decode(KINDS[obj["kind"]].cls, each) for each in (old, obj))
     for quota in quotas:
         hard, used = amounts_of(quota, "hard"), amounts_of(quota, "used")
         for name, more in (increase := usage_increase(quota, was, now)).items():

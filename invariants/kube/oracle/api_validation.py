@@ -76,6 +76,15 @@ def _host_ports(spec: Any) -> list[Any]:
     return [[*map(each.get, ("hostPort", "protocol", "hostIP"))] for each in ports]
 
 
+def _covers_containers(spec: Any) -> bool:
+    for path in ("resources.requests", "resources.limits"):
+        for name, most in at(spec, path, {}).items():
+            each = [amount(at(e, path, {}).get(name, 0)) for e in spec["containers"]]
+            if amount(most) < (sum(each) if path.endswith("requests") else max(each)):
+                return False
+    return True
+
+
 def _selects_template(spec: Any) -> bool:
     selector = at(spec, "selector", {})
     wanted = selector.get("matchLabels", {} if "matchExpressions" in selector else selector)
@@ -114,12 +123,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         "resourceClaims has every used claim": lambda it: {
             *values_at(it, "resourceClaims.name")
         }.issuperset(values_at(it, "containers.resources.claims.name")),
-        "resources cover the containers": lambda it: all(
-            amount(most)
-            >= total(amount(e.get(name, 0)) for e in ({}, *values_at(it, f"containers.{path}")))
-            for path, total in (("resources.requests", sum), ("resources.limits", max))
-            for name, most in at(it, path, {}).items()
-        ),
+        "resources cover the containers": _covers_containers,
         "hostNetwork needs equal host and container ports": lambda it: all(
             port.get("hostPort") in (None, 0, port["containerPort"])
             for each in it["containers"]
