@@ -3,7 +3,8 @@
 Objects are stored with their UIDs and statuses, without validation. The containers of bound pods
 are running. Processes share their listed caches, and their queues hold only PodDisruptionBudgets,
 ResourceQuotas and unscheduled pods. Kubelets do not renew leases, and the kubelet of a node whose
-readiness is Unknown is permanently down. No volume needs to be attached.
+readiness is Unknown is permanently down. No volume needs to be attached. A control plane without
+kubelets is not assumed to have converged, so its controllers start with all objects queued.
 """
 
 from __future__ import annotations
@@ -104,10 +105,8 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
         faults=Faults(config.faults),
     )
     counted = (*served.some(PodDisruptionBudget.kind), *served.some("ResourceQuota"))
-    news = [
-        WatchEvent("ADDED", obj.kind, key_of(obj), obj, None, REVISION)
-        for obj in (*counted, *listed(Pod.kind).on_node(""))
-    ]
+    queued = (*counted, *listed(Pod.kind).on_node("")) if config.nodes else config.running or ()
+    news = [WatchEvent("ADDED", obj.kind, key_of(obj), obj, None, REVISION) for obj in queued]
     for name in playing:
         plane = _told(plane, cast[name], news)
     return plane

@@ -21,6 +21,9 @@ annotated=a: {metadata: {annotations: {example.com/note: $text}}}
 applied: {metadata: {annotations: {kubectl.kubernetes.io/last-applied-configuration: "{}"}}}
 condition: {status: {conditions: [{type: $text, status: "True", reason: Set, message: set, lastTransitionTime: t-100}]}}
 decorated: annotated metadata.labels.team=a finalizer
+lacks: {is: condition=$text, status: {conditions: [{type: $text, status: "False"}]}}
+long-name: repeated=abcdefghijklmnopqrstuvwxy
+repeated: metadata.name=$text$text$text$text$text$text$text$text$text$textabc
 foreign: decorated condition=example.com/Audited
 map: {kind: ConfigMap}
 secret: {kind: Secret}
@@ -42,7 +45,7 @@ unready=600:
     conditions: [{type: Ready, status: "False", lastTransitionTime: t-$text}]
     containerStatuses: [{name: c, image: "web:1"}]
 ready=600: {is: unready=$text, status: {conditions: [{type: Ready, status: "True"}]}}
-ended: {is: unready=$text, status: {containerStatuses: [{name: c, state: {terminated: {finishedAt: t-$text}}}]}}
+ended: unready=$text stopped=$text
 exit: {status: {containerStatuses: [{name: c, state: {terminated: {exitCode: $value}}}]}}
 succeeded=700: ended=$text exit=0 status.phase=Succeeded
 failed=700: ended=$text exit=1 status.phase=Failed
@@ -50,14 +53,17 @@ rejected: at status.phase=Failed status.reason=OutOfcpu
 evicted: failed status.reason=Evicted
 terminating: metadata.deletionTimestamp=t--28 metadata.deletionGracePeriodSeconds=30
 restarts: {status: {containerStatuses: [{name: c, restartCount: $value}]}}
-init: {spec: {initContainers: [{name: i, image: "init:1"}]}}
+init: {spec: {initContainers: [{name: i, image: "init:1", ports: [{name: http, containerPort: 7000}]}]}}
 init-exit: {is: init, status: {initContainerStatuses: [{name: i, restartCount: 2, state: {terminated: {exitCode: $value}}}]}}
+variable=MODE: {spec: {containers: [{name: c, env: [{name: $text, value: "1"}]}]}}
+second: {spec: {containers: [{name: d, image: "web:1"}]}, status: {containerStatuses: [{name: d, state: {terminated: {exitCode: 3, finishedAt: t-$text}}}]}}
+stopped: {status: {containerStatuses: [{name: c, state: {terminated: {finishedAt: t-$text}}}]}}
 sidecar: {spec: {initContainers: [{name: s, image: "proxy:1", restartPolicy: Always, ports: [{name: http, containerPort: 9000}], resources: {requests: {cpu: 100m}}}]}}
 disrupted=True: {status: {conditions: [{type: DisruptionTarget, status: $text, reason: EvictionByEvictionAPI, lastTransitionTime: t-50}]}}
 cost: {metadata: {annotations: {controller.kubernetes.io/pod-deletion-cost: $text}}}
 requests=100m: {spec: {containers: [{name: c, resources: {requests: {cpu: $text, memory: 100Mi}}}]}}
 limits: {spec: {containers: [{name: c, resources: {requests: &limits {example.com/gpu: "1", hugepages-2Mi: 2Mi, ephemeral-storage: 1Gi, cpu: "1"}, limits: *limits}}]}}
-listens=8080: {spec: {containers: [{name: c, ports: [{name: http, containerPort: $value}]}]}}
+listens=8080: {spec: {containers: [{name: c, ports: [{name: admin, containerPort: 1}, {name: http, containerPort: $value}]}]}}
 tolerates=null: {spec: {tolerations: [{key: example.com/a, operator: Exists, effect: NoExecute, tolerationSeconds: $value}]}}
 tolerates-all=null: {spec: {tolerations: [{operator: Exists, effect: NoExecute, tolerationSeconds: $value}]}}
 tolerates-unready: {spec: {tolerations: [{key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 5}]}}
@@ -82,6 +88,7 @@ heartbeat: {kind: Lease, is: orphan, metadata: {name: $owner, uid: uid-$name, na
 
 # ReplicaSets and Deployments
 workload: selector.matchLabels.app=$app template/app=$app template/image
+expressions: {spec: {selector: {matchLabels: null, matchExpressions: [{key: app, operator: In, values: [$app]}]}}}
 replicaset=1: {kind: ReplicaSet, is: workload replicas=$text}
 deployment=4: {kind: Deployment, is: workload replicas=$text numbered=2}
 numbered: {metadata: {annotations: {deployment.kubernetes.io/revision: $text}}}
@@ -172,6 +179,7 @@ lists:
       targetRef: {kind: Pod, namespace: default, name: $owner-b$text, uid: uid-$owner-b$text}
 endpoints: {kind: Endpoints, is: orphan, subsets: [{addresses: [{ip: 10.3.0.1}], ports: [{port: 1, protocol: TCP}]}]}
 managed: {metadata: {labels: {endpoints.kubernetes.io/managed-by: endpoint-controller}}}
+topology-mode: {metadata: {annotations: {service.kubernetes.io/topology-mode: Disabled}}}
 headless-label: {metadata: {labels: {service.kubernetes.io/headless: ""}}}
 
 # Budgets and quotas
@@ -209,7 +217,7 @@ beta-class=$app: {metadata: {annotations: {volume.beta.kubernetes.io/storage-cla
 mode=ReadWriteMany: {spec: {accessModes: [$text]}}
 reserved=$owner: claimRef.namespace=default claimRef.name=$text
 claimed=$owner: reserved=$text claimRef.uid=uid-$text status.phase=Bound
-bound: volumeName=$text status.phase=Bound
+bound: {is: volumeName=$text, status: {phase: Bound, accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}}}
 reclaimed: persistentVolumeReclaimPolicy=Delete
 selected: {metadata: {annotations: {volume.kubernetes.io/selected-node: $text}}}
 in-zone: {spec: {nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [$text]}]}]}}}}

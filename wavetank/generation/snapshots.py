@@ -11,6 +11,9 @@ A word is a trait of ``snapshot_traits.yaml``, perhaps with an argument, or ``PA
 starts in ``spec`` unless it names ``metadata`` or ``status``. ``template/WORD`` applies a word to
 the pod template. The value ``t-30`` is the time 30 seconds before the start, and the UID of an
 object is ``uid-NAME``.
+
+In each copy of a line, ``a|b+c|`` is one of ``a``, ``b c`` and nothing. The choices look random,
+and are the same in every run. An object with the word ``absent`` is left out.
 """
 
 from __future__ import annotations
@@ -19,8 +22,9 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from functools import cache
-from itertools import count
+from itertools import count, islice
 from pathlib import Path
+from random import Random
 from string import Template
 from typing import Any
 
@@ -58,14 +62,22 @@ def _manifests(
 ) -> Iterator[Manifest]:
     for line in lines:
         ((text, dependents),) = line.items() if isinstance(line, dict) else ((line, ()),)
-        copies, words = (int(text[0]), text[2:]) if text[1:2] == "*" else (1, text)
-        if "kind" not in _fragment(words.split()[0]):
-            words = f"pod {pod_words} {words}"
-        for _ in range(copies):
-            data = _manifest(words, owner, next(numbers))
+        copies, _, pattern = text.rpartition("*")
+        for number in islice(numbers, int(copies or 1)):
+            words = _chosen(pattern, Random(number)) if "|" in pattern else pattern
+            if "absent" in words.split():
+                continue
+            if "kind" not in _fragment(words.split()[0]):
+                words = f"pod {pod_words} {words}"
+            data = _manifest(words, owner, number)
             for_pods = data.pop("pods", "")
             yield data
             yield from _manifests(dependents, data, for_pods, numbers)
+
+
+def _chosen(pattern: str, random: Random) -> str:
+    options = (each.split("|") for each in pattern.split())
+    return " ".join(each[int(random.random() * len(each))] for each in options).replace("+", " ")
 
 
 def _manifest(words: str, owner: Manifest | None, number: int) -> Manifest:

@@ -17,8 +17,8 @@ shell patterns.
   ``PROCESS:VERB:KIND``, as in ``job-controller:Create:Pod``. Any command may follow, or one for
   that request: ``send``, ``refuse_write``, ``lose_answer``, ``slow_answer``, ``suspend_handler``,
   ``delay``, ``crash``.
-- ``fail_once FAULT``: settle, while each distinct request meets ``refuse_write`` or ``lose_answer``
-  the first time that it is sent.
+- ``fail_once FAULT [SITE]``: settle, while each distinct request meets ``refuse_write`` or
+  ``lose_answer`` the first time that it is sent.
 - ``edit N``, ``revert N``: make or undo one of the cluster's edits.
 - ``requests``: send the configured HTTP requests in order, and settle after each write.
 - ``order N``: components take their turns in another order.
@@ -127,7 +127,7 @@ class Player:
         self._order = 0
         self._pending: tuple[Send, str] | None = None
         self._awaited: tuple[str, int] | None = None
-        self._failing: tuple[Row[ControlPlane], set[object]] | None = None
+        self._failing: tuple[Row[ControlPlane], str, set[object]] | None = None
         self._steps_left = 0
 
     def fork(self) -> Player:
@@ -199,8 +199,8 @@ class Player:
                 self._wait()
         self._awaited = None
 
-    def _fail_once(self, fault: str) -> None:
-        self._failing = self._rows[fault], set()
+    def _fail_once(self, fault: str, site: str = "*") -> None:
+        self._failing = self._rows[fault], site, set()
         self._settle()
         self._failing = None
 
@@ -345,15 +345,15 @@ class Player:
         self.run.take(row, action)
         return True
 
-    def _fails(self, send: Send, fault: Any, failed: set[object]) -> bool:
+    def _fails(self, send: Send, fault: Any, site: str, failed: set[object]) -> bool:
         """Inject the fault, unless the request has already failed. Return whether it happened."""
         plane, (process, name) = self.run.world, self._program_of(send)
         programs = plane.processes[send.process].running.values()
         request = process, next(each.request for each in programs if each.name == name)
-        if request not in failed:
+        if request not in failed and fnmatchcase(self._site_of(send), site):
             failed.add(request)
             self._force(fault.action(send.process, send.key))
-        return self.run.world is not plane
+        return self.run.world is not plane or bool(self.run.findings)
 
     def _force(self, action: Action) -> None:
         run = self.run

@@ -77,7 +77,8 @@ def lease_taken_over_only_after_expiry(
     """
     if not seen.key.startswith(f"{LEADER_LEASES}/"):
         return last
-    now, (was, since) = seen.obj.spec, last.get(seen.key, (None, 0))
+    initial = seen.before and seen.before.spec, seen.obj.metadata.creation_timestamp
+    now, (was, since) = seen.obj.spec, last.get(seen.key, initial)
     if now == was:
         return last
     is_candidate = seen.key == f"{LEADER_LEASES}/{component_of(ProcessName(seen.by))}"

@@ -47,6 +47,8 @@ CHECKED_CONTROLLERS = (
     "namespace-controller",
     "node-lifecycle-controller",
     "persistentvolume-binder",
+    "persistentvolume-protection-controller",
+    "persistentvolumeclaim-protection-controller",
     "replicaset-controller",
     "resourcequota-controller",
     "serviceaccount-controller",

@@ -13,6 +13,7 @@ from wavetank.invariants.kube.oracle.claims import (
     DEFAULT_CLASS_ANNOTATION as DEFAULT_CLASS_ANNOTATION,
 )
 from wavetank.invariants.kube.oracle.claims import (
+    LEGACY_CLASS_ANNOTATION,
     StorageObjects,
     access_modes,
     capacity_of,
@@ -36,7 +37,8 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Delete, Update
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.flags import FULL_STATUS
+from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
@@ -170,3 +172,35 @@ def binder_reserves_volume_before_naming_it(
             volume = after.object(PersistentVolume.kind, name)
             if volume is None or claim_uid_of(volume) != seen.uid:
                 yield f"{seen.sentence()}, but the claimRef of volume {name} does not refer to it"
+
+
+@transition(
+    "kube",
+    source=f"{DOCS}, retroactive default StorageClass assignment",
+    sees=(ReconcileBegan, Asked),
+    by=(BINDER,),
+)
+def binder_assigns_default_class_to_classless_claims(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+) -> Iterator[str]:
+    """An unbound claim gets a default class exactly if it names no class, not even an empty one.
+
+    The model records that class only with the flag ``full-workload-status``.
+    """
+    seen, view = observed[-1], observed[-1].view
+    claim = view.get(PersistentVolumeClaim, str(seen.key))
+    if claim is None or not isinstance(observed[0], ReconcileBegan):
+        return
+    sent = getattr(getattr(seen, "request", None), "obj", None)
+    was = claim.spec.storage_class_name
+    now = sent.spec.storage_class_name if isinstance(sent, PersistentVolumeClaim) else was
+    has_class = was is not None or LEGACY_CLASS_ANNOTATION in claim.metadata.annotations
+    is_bound = claim.status.phase == "Bound" or claim.spec.rest.get("volumeName")
+    defaults = [
+        each.metadata.name
+        for each in (() if has_class or is_bound else view.list("StorageClass"))
+        if each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
+    ]
+    if now not in defaults and (now != was or (defaults and view.flag(FULL_STATUS))):
+        expected = defaults[0] if defaults else was
+        yield f"{seen.sentence()}, and leaves storageClassName={now!r}; expected {expected!r}"

@@ -1,5 +1,5 @@
 # Snapshots for the workload controllers (notation: generation/snapshots.py).
-.once: &once crash; restart; hold api-1; settle; stop
+.once: &once hold api-1; settle; stop
 .wipe: &wipe {delete: Pod *, grace: 0}
 
 stateful_set_states:
@@ -12,6 +12,11 @@ stateful_set_states:
     - statefulset=3 minReadySeconds=30: [revision, member=0 ready=20, member=1 ready=5]
     - statefulset=2: [revision, member=0 ready terminating]
     - statefulset=2: [revision, member=0 succeeded]
+    - statefulset=2 expressions with-claims: [revision, storing=0, data=0 orphan]
+    - statefulset=0: [revision, ready, ready orphan, member=0 ready orphan terminating, member=1 ready app=other, revision=0 app=other]
+    - statefulset=0 parallel: [revision, member=0 unready, member=1 failed]
+    - statefulset=2: [revision, member=0 ready status.phase=Failed, member=1 ready status.phase=Pending]
+    - statefulset=2: [revision, member=0 unready, member=1 failed, member=2 ready]
     - statefulset=4 parallel: [revision, member=0 failed, member=1 failed terminating, member=2 unready, member=5 unready, member=6 ready terminating]
     - statefulset: [revision orphan, ready metadata.name=$owner-0 decorated, ready orphan, ready, ready orphan metadata.name=$owner-x-1]
     # Scaling down
@@ -31,18 +36,37 @@ stateful_set_states:
     - statefulset=2 updating parallel updateStrategy.type=RollingUpdate status.currentReplicas=1: [revision=0, revision]
     - statefulset=2 updating ordinals.start=1 rolling=partition=1 rolling=maxUnavailable=2: [revision=0, revision, member=1 ready rev=0, member=2 ready rev=0]
     - statefulset updating rolling=partition=5: [revision=0, revision, member=0 ready rev=0]
+    - statefulset updating on-delete: [revision=0, revision, member=0 ready]
+    - statefulset updating revisionHistoryLimit=0: [revision=0, revision, member=0 ready, member=1 ready rev=0 terminating]
+    - statefulset=2 updating rolling=partition=1 revisionHistoryLimit=0: [revision=0, revision, member=0 failed rev=0, member=1 ready]
+    - statefulset=2 parallel rolling=maxUnavailable=2: [revision, member=0 unready rev=0, member=1 ready rev=0]
     - statefulset=3 rolling=maxUnavailable=70%: [revision, member=0 ready rev=0, member=1 ready rev=0, member=2 ready rev=0]
     - statefulset rolling=maxUnavailable=10%: [revision, member=0 ready rev=0]
     - statefulset=2 parallel minReadySeconds=30: [revision, member=0 ready rev=0, member=1 ready=5]
     - statefulset=3 parallel rolling=maxUnavailable=2: [revision, member=0 ready rev=0, member=1 ready rev=0, member=2 ready rev=0 terminating]
     # Claims
     - statefulset with-claims: [revision, storing=0]
+    - statefulset=2 parallel with-claims deletes=whenDeleted deletes=whenScaled: [revision, storing=0 unready, data=0 orphan]
+    - statefulset=0 with-claims deletes=whenScaled: [revision, storing=0 ready terminating, storing=1 failed, data=0 orphan, data=1 orphan of-operator]
     - statefulset with-claims deletes=whenDeleted: [revision, storing=0, data=0 orphan decorated of-operator=false]
     - statefulset with-claims deletes=whenDeleted deletes=whenScaled ordinals.start=1: [revision, storing=0 ready, storing=1 ready, data=0, data=1 orphan of-pod=$owner-1]
     - statefulset with-claims: [revision, storing=0 ready, data=0, storing=1 ready, data=1 orphan]
     - statefulset=3 with-claims deletes=whenDeleted: [revision, storing=0 ready, storing=1 ready, storing=2 ready, data=0 orphan of-operator, data=1 orphan of-predecessor, data=2 orphan weakly-owned]
     - statefulset=2 parallel with-claims deletes=whenScaled: [revision, data=0 orphan of-pod=$owner-0, data=1]
     - statefulset with-claims: [revision, data=0 orphan of-pod=$owner-0]
+
+stateful_set_combinations:
+  settings: *stateful
+  script: settle; stop
+  snapshot:
+    - ? >-
+        24*statefulset=1|statefulset=2|statefulset=3 updating |parallel ||ordinals.start=1 |minReadySeconds=30
+        |on-delete|rolling=partition=1|rolling=maxUnavailable=2|rolling=maxUnavailable=2+rolling=partition=1
+      : - revision=0
+        - revision
+        - member=0 ready|ready|ready|ready=5|unready|failed|absent |rev=0|rev=0
+        - member=1 ready|ready|ready|ready=5|ready+terminating|pending|absent |rev=0|rev=0
+        - member=2 ready|ready=5|unready|ready+terminating|succeeded|absent |rev=0
 
 stateful_set_errors:
   settings: *stateful
@@ -54,8 +78,8 @@ stateful_set_errors:
   edits:
     wipe: *wipe
     hold: [{patch: PersistentVolumeClaim data-a-0, to: finalizer}, {delete: PersistentVolumeClaim data-a-0}, {delete: Pod a-0}]
-  script: crash; restart; fail_once refuse_write; jump 60; edit hold; work 10; stop
-  branches: ["2: hold api-1; edit wipe; work 28; stop"]
+  script: fail_once refuse_write; jump 60; edit hold; work 10; stop
+  branches: ["0: hold api-1; edit wipe; work 28; stop"]
 
 daemon_set_states:
   settings: &daemon {controllers: [daemonset-controller]}
@@ -68,7 +92,7 @@ daemon_set_states:
     - node name=c1 pool=c
     - node name=c2 pool=c no-schedule
     - node name=c3 pool=c no-execute
-    - node name=d1 pool=d lost unschedulable=true no-schedule=node.kubernetes.io/unschedulable no-schedule=node.kubernetes.io/pid-pressure
+    - node name=d1 pool=d no-execute=node.kubernetes.io/unreachable unschedulable=true no-schedule=node.kubernetes.io/unschedulable no-schedule=node.kubernetes.io/pid-pressure
     - node name=d2 pool=d no-schedule=node.kubernetes.io/network-unavailable
     - daemonset=d foreign template/decorated template/prefers template/tolerates-unready
     - daemonset=d template/hostNetwork=true: [revision]
@@ -77,6 +101,10 @@ daemon_set_states:
     - daemonset=c: [revision, ready at=c1, ready at=c2, ready at=c3, ready, ready at=b1 terminating]
     - daemonset=c template/tolerates=5: [revision, ready at=c1]
     - daemonset deleted: [revision]
+    - daemonset expressions: [revision, ready app=other, ready orphan terminating]
+    - daemonset=none surging=50%: [revision, ready rev=0]
+    - daemonset=c: [revision, ready at=c1, failed at=c2, failed at=c3]
+    - daemonset surging revisionHistoryLimit=0: [revision=0, revision, ready rev=0 terminating, ready rev=0 at=gone]
     - daemonset=b: [revision, failed at=b1, succeeded at=b2, failed at=b3 terminating]
     - daemonset: [revision, ready terminating]
     - daemonset: [revision, for=n1 age=4000, ready age=1000, unready age=2000]
@@ -94,6 +122,20 @@ daemon_set_states:
     - daemonset=c surging: [revision, unready at=c1, ready at=c2 rev=0]
     - daemonset=c surging: [revision, ready at=c1 rev=0, unready at=c2 rev=0]
 
+daemon_set_combinations:
+  settings: *daemon
+  script: settle; stop
+  snapshot:
+    - node name=n1 pool=a
+    - node name=n2 pool=a health=False no-execute=node.kubernetes.io/not-ready
+    - node name=n3 pool=a no-schedule
+    - 14*daemonset |surging|surging=100%|rolling=maxUnavailable=2 |minReadySeconds=30:
+        - revision
+        - ready|ready|ready=5|unready|ready+terminating rev=0
+        - ready|ready=5|for=n1|failed|absent|absent|absent age=9
+        - ready|unready|pending at=n2 |rev=0
+        - ready|unready|absent at=n3 |rev=0
+
 daemon_set_errors:
   settings: *daemon
   snapshot:
@@ -110,9 +152,9 @@ daemon_set_errors:
     taint: {patch: Node n3, to: no-execute}
     join: node name=n4 pool=a
     forget: {delete: ControllerRevision b-*}
-  script: crash; restart; fail_once refuse_write; edit fail; settle; timer 1; edit untaint; settle; stop
+  script: fail_once refuse_write; edit fail; settle; timer 1; edit untaint; settle; stop
   branches:
-    - "2: hold api-1; edit wipe; work 14; stop"
+    - "0: hold api-1; edit wipe; work 14; stop"
     - edit move; work 8; stop
     - edit taint; work 4; stop
     - edit join; work 4; stop
@@ -124,6 +166,14 @@ deployment_states:
   snapshot:
     - deployment foreign applied minReadySeconds=5 complete=4 template/decorated: [old=4 numbered=7]
     - deployment paused=true
+    - deployment long-name expressions progressDeadlineSeconds=2147483647
+    - deployment template/pool=a surge=2147483647: [new=4]
+    - deployment template/annotated recreate: [new=0]
+    - deployment minReadySeconds=5: [new=4, old=0 metadata.annotations=null]
+    - deployment=2 unavailable=0: [new=1 available=0, old=2]
+    - deployment=6: [new=0, old=4 sized-for=4]
+    - deployment counted=4 revisionHistoryLimit=0: [new=1, old=4, older=0]
+    - deployment paused=true revisionHistoryLimit=0: [new=3, old=2 counted=0]
     - deployment deleted: [old=2, old=1 orphan]
     - deployment foreign minReadySeconds=5: [new=4 numbered=1 decorated annotated=b, old=0]
     - deployment: [new=1, old=0 orphan, old=1 app=other, new=1 age=10 numbered=1]
@@ -170,14 +220,14 @@ deployment_states:
 deployment_errors:
   settings: *deployment
   snapshot:
-    - deployment name=a progressDeadlineSeconds=30: [old=0 name=a-0 orphan app=x, old=0 name=a-1 orphan app=x]
+    - deployment name=a progressDeadlineSeconds=30: [old=0 name=a-0, old=0 name=a-1, new=0 name=a-0c1 orphan of-predecessor, new=0 name=a-1c1 orphan of-predecessor]
     - deployment name=b paused=true revisionHistoryLimit=0: [new=3, old=0 orphan]
     - deployment name=c recreate: [new=0, {old=0: [ready terminating, evicted]}]
   edits:
     stop: {delete: Pod *, grace: 0, only: first}
     wipe: {delete: ReplicaSet b-*}
-  script: crash; restart; fail_once refuse_write; edit stop; settle; jump 60; stop
-  branches: ["2: hold api-1; edit wipe; work 14; stop"]
+  script: fail_once refuse_write; edit stop; settle; jump 60; stop
+  branches: ["0: hold api-1; edit wipe; work 14; stop"]
 
 replica_set_states:
   settings: &replicas {controllers: [replicaset-controller], flags: *full}
@@ -186,6 +236,7 @@ replica_set_states:
     - replicaset=2 foreign condition=ReplicaFailure template/decorated: [ready, failed, succeeded, ready terminating]
     - replicaset=3 minReadySeconds=30: [ready=30, ready=5, ready=20]
     - replicaset=2 deleted: [ready orphan, ready app=other]
+    - replicaset=2 expressions template/pool=a: [ready pool=a, ready orphan]
     - replicaset: [ready orphan weakly-owned of-operator=false, ready app=other, ready orphan elsewhere, failed orphan, ready orphan of-predecessor, ready elsewhere]
     # In each pair, one criterion outweighs the next.
     - replicaset: [at cost=-1, pending]
@@ -209,5 +260,41 @@ replica_set_errors:
     wipe: *wipe
     relabel: {patch: Pod c-*, to: app=b, only: last}
     delete: {delete: ReplicaSet c, propagation: Orphan}
-  script: crash; restart; fail_once refuse_write; jump 60; edit relabel; settle; stop
-  branches: ["2: hold api-1; edit wipe; work 18; stop", "2: hold api-1; edit delete; work 14; stop"]
+  script: fail_once refuse_write; jump 60; edit relabel; settle; stop
+  branches: ["0: hold api-1; at *:Create:* 2; refuse_write; at *:Delete:*; refuse_write; work 4; stop", "0: hold api-1; edit wipe; work 18; stop", "0: hold api-1; edit delete; work 14; stop"]
+
+# A namespace or a quota forbids pods.
+forbidden_pods:
+  settings: {controllers: [replicaset-controller, job-controller, statefulset-controller, daemonset-controller], flags: *full}
+  snapshot:
+    - namespace name=other emptying
+    - quota status.hard.pods=1 status.used.pods=0
+    - 2*node pool=a
+    - replicaset=4 condition=ReplicaFailure
+    - replicaset=2 elsewhere
+    - job size=2
+    - job indexed=2 elsewhere
+    - statefulset=2 parallel: [revision]
+    - statefulset with-claims: [revision, storing=0, data=0 orphan deleted]
+    - daemonset: [revision]
+    - daemonset elsewhere: [revision elsewhere]
+  script: >-
+    work 16; hold replicaset*; work 18; hold job*; work 18; hold statefulset*; work 20; stop
+
+# One request of a sync fails, so that no other failure requeues it.
+single_failures:
+  settings: {controllers: [daemonset-controller, statefulset-controller]}
+  snapshot:
+    - node name=n1 pool=a
+    - daemonset name=a: [revision, ready]
+    - statefulset name=b: [revision, member=0 ready]
+    - daemonset=none name=c: [revision=0, revision]
+    - statefulset=0 name=d: [revision=0, revision]
+  edits:
+    roll: [{patch: DaemonSet a, to: template/image=2}, {patch: StatefulSet b, to: template/image=2}]
+    prune: [{patch: DaemonSet c, to: revisionHistoryLimit=0}, {patch: StatefulSet d, to: revisionHistoryLimit=0}]
+    wipe: *wipe
+    delete: [{delete: DaemonSet *}, {delete: StatefulSet *}]
+  script: >-
+    settle; edit roll; fail_once refuse_write *:Delete:*; edit wipe; fail_once refuse_write *:Create:*;
+    edit prune; fail_once refuse_write *:Delete:*; edit delete; settle; stop

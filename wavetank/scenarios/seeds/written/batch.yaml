@@ -1,5 +1,5 @@
 # Snapshots for the Job, CronJob and TTL controllers (notation: generation/snapshots.py).
-.once: &once crash; restart; hold api-1; settle; stop
+.once: &once hold api-1; settle; stop
 
 job_states:
   settings: &job {controllers: [job-controller]}
@@ -8,6 +8,16 @@ job_states:
     # Starting, scaling and suspending
     - job indexed=2 foreign status.startTime=null template/decorated template/init template/sidecar
     - job completions=0
+    - job indexed=1 template/variable template/hostname=own template/subdomain=peers
+    - job indexed=1 template/variable=JOB_COMPLETION_INDEX template/tracked
+    - job lacks=Suspended lacks=FailureTarget lacks=Failed lacks=Complete: [ready]
+    - job lacks=Suspended suspend=true foreign: [ready decorated]
+    - job suspend=true condition=Suspended
+    - job suspend=true completions=0 status.startTime=null
+    - job suspend=true deleted: [ready]
+    - job given-up
+    - job activeDeadlineSeconds=0 status.startTime=null
+    - job parallelism=2147483647 completions=1 backoffLimit=2147483647 activeDeadlineSeconds=2147483647
     - job indexed=0 per-index
     - job suspend=true status.startTime=null activeDeadlineSeconds=1
     - job suspend=true size=2 activeDeadlineSeconds=5: [ready, ready terminating]
@@ -35,6 +45,10 @@ job_states:
     - job size=3: [failed=5, succeeded=3]
     - job size=3: [failed=3, succeeded=5, failed=8]
     - job: [rejected age=2]
+    - job: [failed stopped=3]
+    - job: [failed second=3]
+    - job: [ready terminating]
+    - job backoffLimit=0 foreign: [succeeded terminating decorated]
     - job: [unready=4 status.phase=Failed]
     - job backoffLimit=1: [failed]
     - job backoffLimit=0 size=2: [failed, ready]
@@ -59,6 +73,11 @@ job_policies:
     - job on-disruption=Ignore size=3: [failed=2 disrupted, failed disrupted=False, ready disrupted terminating]
     - job unless-exit-1=FailJob size=2: [failed=2 exit=0 init-exit=2, failed]
     - job unless-exit-1=FailJob: [failed exit=2]
+    - job on-disruption=FailJob: [failed disrupted untracked]
+    - job on-exit-1=Ignore activeDeadlineSeconds=5: [failed]
+    - job indexed=6 parallelism=1 per-index done-indexes=0-2 status.succeeded=3 failed-indexes=3,4 status.failed=2: [succeeded index=1]
+    - job indexed=1 per-index podReplacementPolicy=Failed: [failed index=0, ready index=0 failures=1 terminating]
+    - job indexed=2 parallelism=1: [ready index=0, unready index=1]
     - job indexed=3: [pending index=0, ready index=0, ready index=3, ready]
     - job indexed=2 done-indexes=1-3,5 status.succeeded=4: [succeeded index=4, failed index=2]
     - job indexed=9 parallelism=1 done-indexes=0,2,5 status.succeeded=3: [2*succeeded index=1, succeeded index=6, succeeded index=3 untracked]
@@ -77,6 +96,20 @@ job_policies:
     - job indexed=3 parallelism=1 needs-indexes=0-1 needs-one-of=2 needs-count=2: [succeeded index=1, ready index=0]
     - job indexed=2 needs-count=1 backoffLimit=0: [succeeded index=0, failed index=1]
 
+job_combinations:
+  settings: *job
+  script: settle; stop
+  snapshot:
+    - ? >-
+        14*job size=1|size=2|size=3|parallelism=2 ||suspend=true|condition=Suspended |backoffLimit=0|backoffLimit=1
+        |podReplacementPolicy=Failed|on-exit-1=Ignore|on-disruption=Ignore+on-exit-1=FailJob ||activeDeadlineSeconds=5|activeDeadlineSeconds=1005
+      : [2*ready|unready|pending|failed|failed=3|succeeded|absent ||terminating |disrupted]
+    - ? >-
+        20*job indexed=2|indexed=3 ||parallelism=1 |||suspend=true |per-index=0|per-index|per-index+maxFailedIndexes=0
+        |podReplacementPolicy=Failed|on-exit-1=Ignore|on-disruption=Ignore |needs-count=1|needs-indexes=0 ||backoffLimit=1
+      : - ready|failed|failed=3|succeeded index=0 ||terminating |disrupted |failures=1
+        - ready|pending|failed|succeeded|absent index=1|index=2 ||terminating
+
 job_errors:
   settings: *job
   snapshot:
@@ -93,10 +126,34 @@ job_errors:
     resume: {patch: Job c, to: suspend=false}
     stop: {patch: Pod d-*, to: failed=0}
     delete: {delete: Job f, propagation: Background}
-  script: crash; restart; fail_once refuse_write; wait 1; edit resume; edit stop; edit delete; settle; stop
+  script: fail_once refuse_write; wait 1; edit resume; edit stop; edit delete; settle; stop
   branches:
-    - "2: hold */Pod; edit wipe; work 50; stop"
-    - "2: hold */Job; edit touch; work 70; stop"
+    - "0: hold */Pod; edit wipe; work 50; stop"
+    - "0: hold */Job; edit touch; work 50; stop"
+    - "0: hold api-1; fail_once refuse_write *:Pod; stop"
+
+job_cleanup:
+  settings: *job
+  snapshot:
+    - job completed: [succeeded, failed terminating]
+    - job given-up: [failed]
+    - job suspend=true: [succeeded orphan of-predecessor, ready orphan terminating]
+    - job name=a: [succeeded]
+    - job name=b: [ready]
+    - job name=c: [ready]
+    - job name=d: [ready]
+    - job name=e managedBy=example.com/other: [succeeded]
+  edits:
+    touch: {patch: Pod a-*, to: annotated}
+    leave:
+      - {delete: Job b, propagation: Background}
+      - {patch: Pod c-*, to: app=other}
+      - {patch: Job c, to: suspend=true}
+      - {patch: Pod d-*, to: succeeded=0}
+      - {delete: Pod d-*}
+      - {delete: Job e, propagation: Background}
+  script: hold */Job; settle; edit touch; settle; release; wait 1; edit leave
+  branches: ["6: break_watch Pod; break_watch Job; edit leave"]
 
 cron_job_states:
   settings: &cron {controllers: [cronjob-controller], flags: {cronjob-finds-existing-job: 1}}
@@ -110,6 +167,11 @@ cron_job_states:
     - cronjob startingDeadlineSeconds=200 last-run=30
     - cronjob age=90000 startingDeadlineSeconds=40
     - cronjob deleted
+    - cronjob startingDeadlineSeconds=30
+    - cronjob concurrencyPolicy=Forbid startingDeadlineSeconds=10 runs=a: [run=a completed]
+    - cronjob concurrencyPolicy=Replace startingDeadlineSeconds=10 runs=a: [run=a]
+    - cronjob runs=a elsewhere suspend=true
+    - cronjob runs=a: [run=a metadata.uid=uid-successor]
     - cronjob never age=10
     - cronjob daily=2,4 timeZone=America/New_York
     - cronjob daily=3,4 timeZone=America/New_York
@@ -141,9 +203,9 @@ cron_job_errors:
     - cronjob name=b daily=7,9: [run=$minute]
   edits:
     reschedule: {patch: CronJob b, to: minutes=1}
-    wipe: {delete: Job *, propagation: Background}
-  script: crash; restart; fail_once refuse_write; edit reschedule; settle; timer 1; edit wipe; settle; stop
-  branches: ["2: hold */Job; edit wipe; work 25; stop"]
+    wipe: [{delete: Job *, propagation: Background}, {delete: CronJob b}]
+  script: fail_once refuse_write; edit reschedule; settle; timer 1; edit wipe; settle; stop
+  branches: ["0: hold */Job; edit wipe; work 25; stop"]
 
 time_to_live:
   settings: {controllers: [ttl-after-finished-controller]}
@@ -157,4 +219,4 @@ time_to_live:
     - job completed
   edits:
     race: [{patch: Job a, to: ttlSecondsAfterFinished=500}, {delete: Job d, propagation: Background}]
-  script: crash; restart; hold */Job; edit race; fail_once refuse_write; release; wait 1; stop
+  script: hold */Job; edit race; fail_once refuse_write; release; wait 1

@@ -1,9 +1,9 @@
 # Snapshots for the other controllers of the controller manager (notation: generation/snapshots.py).
-.once: &once crash; restart; hold api-1; settle; stop
+.once: &once hold api-1; settle; stop
 
 endpoint_states:
   settings: &endpoints {controllers: [endpointslice-controller, endpoint-controller], flags: {max-endpoints-per-slice: 3}}
-  script: crash; restart; crash endpoint-; restart; hold api-1; settle; stop
+  script: settle
   snapshot:
     - node name=n1
     - node name=n2 zone=a
@@ -18,6 +18,11 @@ endpoint_states:
     - service port type=ExternalName externalName=example.com clusterIP=null: [ready]
     - service port selector=null: [ready, endpoints metadata.name=$owner metadata.uid=uid-e1]
     - service port deleted: [ready]
+    - service port=http trafficDistribution=PreferClose topology-mode: [ready init at=n2, ready listens at=n2 restartPolicy=Never]
+    - service port clusterIP=None publishNotReadyAddresses=true: [at ip=10.9.0.2 hostname=a subdomain=$owner, succeeded restartPolicy=OnFailure]
+    - service port: [backend=1, backend=2, 2*ready, slice serves lists=1 lists=2]
+    - service port: [backend=1, slice serves lists=1 orphan of-predecessor]
+    - service port: [slice serves lists=1 orphan of-predecessor]
     - service port: [slice serves lists=1, slice serves lists=2, endpoints metadata.name=$owner metadata.uid=uid-e2 decorated headless-label]
     - service port: [slice]
     - service port metadata.labels.team=b: [slice]
@@ -44,11 +49,14 @@ endpoint_events:
     label: {patch: Service a, to: metadata.labels.team=a}
     erase: [{delete: EndpointSlice a-*}, {delete: Endpoints a}]
     tamper: [{patch: EndpointSlice a-*, body: {endpoints: []}}, {patch: Endpoints a, body: {subsets: null}}]
+    replace: [{delete: Pod p, grace: 0}, pod name=p app=b]
+    readdress: {patch: Pod p, to: ip=10.9.0.2}
     retire: {delete: Service b}
   script: >-
-    crash; restart; crash endpoint-; restart; fail_once refuse_write; edit address; settle; edit delete; settle;
+    fail_once refuse_write; edit address; settle; edit delete; settle;
     edit plain; settle; edit label; settle; edit erase; settle; edit tamper; settle; edit move; settle;
-    edit fail; settle; edit retire; fail_once refuse_write; stop
+    edit fail; settle; edit retire; fail_once refuse_write
+  branches: ["1: break_watch slice Pod; break_watch endpoint- Pod; edit replace", "1: edit move", "1: edit readdress"]
 
 autoscaler_states:
   settings: &autoscaler {controllers: [horizontal-pod-autoscaler]}
@@ -61,6 +69,18 @@ autoscaler_states:
     - target=1: [2*hpa cpu, ready uses=90]
     - target=1: [hpa cpu, ready uses=900, ready uses=1 elsewhere, hpa cpu elsewhere]
     - target=2: [hpa cpu, 2*ready uses=55]
+    - target=1: [hpa cpu per-pod, pending]
+    - target=1: [hpa cpu, ready requests=0 uses=5]
+    - target=2: [hpa cpu, ready=890 uses=200, ready uses=900 status.conditions=null, ready uses=900 status.startTime=null]
+    - target=4: [hpa cpu at-once, ready uses=70]
+    - target=3: [hpa cpu at-once, 2*ready uses=45, pending]
+    - target=2: [hpa cpu at-once, ready uses=50, ready]
+    - target=3: [hpa cpu at-once, 2*ready uses=20, succeeded]
+    - target=1: [hpa cpu, ready resources.requests.memory=1Gi uses=140]
+    - target=2: [hpa external load=10500m, 2*ready]
+    - target=2 load=60: [hpa per-pod, ready, unready, ready terminating, pending]
+    - target=2: [hpa external-average load=900 behavior.scaleUp.selectPolicy=Min]
+    - statefulset=2 status.replicas=2 expressions: [hpa per-pod, 2*ready uses=20]
     - target=2: [hpa cpu, 2*ready uses=5]
     - target=2: [hpa cpu at-once, ready uses=140, failed uses=900, ready terminating uses=900, pending]
     - target=3: [hpa cpu at-once, ready uses=70, ready, unready=890 uses=900]
@@ -92,8 +112,8 @@ autoscaler_history:
   edits:
     swap: [{patch: HorizontalPodAutoscaler *, to: load=10}, {patch: HorizontalPodAutoscaler b, to: load=200}]
     delete: {delete: HorizontalPodAutoscaler a}
-  script: crash; restart; settle; timer 2; edit swap; settle; timer 1; edit delete; jump 60; stop
-  branches: ["2: at *:Update:*; refuse_write; at *:Get:*; refuse_write; work 2; stop"]
+  script: settle; timer 2; edit swap; settle; timer 1; edit delete; jump 60; stop
+  branches: ["0: at *:Update:*; refuse_write; at *:Get:*; refuse_write; work 2; stop"]
 
 budgets:
   settings: {controllers: [disruption-controller], flags: {budget-conditions: 1}}
@@ -113,8 +133,9 @@ budgets:
     - job: [budget orphan minAvailable=1, 2*ready]
   edits:
     evict: {delete: Pod a-*, evict: true, only: first}
-    relax: {patch: PodDisruptionBudget a, to: minAvailable=0}
-  script: at *:Get:*; refuse_write; settle; edit evict; settle; jump 60; edit relax; fail_once refuse_write; stop
+    relax: {patch: PodDisruptionBudget a, to: minAvailable=0 app=none}
+    delete: {delete: PodDisruptionBudget a}
+  script: at *:Get:*; refuse_write; settle; edit evict; settle; jump 60; edit relax; fail_once refuse_write; edit delete; settle; stop
 
 node_lifecycle:
   settings: &nodes {controllers: [node-lifecycle-controller], flags: {large-cluster-size-threshold: 4}}
@@ -126,6 +147,7 @@ node_lifecycle:
     - node zone=c status.conditions=null lost
     - node name=n4 zone=d health=Unknown
     - node zone=d health=False
+    - node zone=e health=False no-execute
     - node zone=d region=far health=False
     - node name=n5 zone=a no-execute no-execute=example.com/b
     - ready foreign
@@ -141,10 +163,19 @@ node_lifecycle:
     - ready at=n5 tolerates
     - ready at=n5 tolerates=500 tolerates-all=8
   edits:
-    heal: [{patch: Node n1, to: taints=null}]
+    heal: {patch: Node n1, to: taints=null}
+    worsen: {patch: Node n1, to: no-execute no-execute=example.com/b}
+    replace: [{delete: Pod p, grace: 0}, pod name=p at tolerates=30]
+    extend: {patch: Pod p, to: tolerates}
+    remove: {delete: Node *}
     beat: {patch: Lease kube-node-lease/n1, body: {spec: {renewTime: "2026-03-08T07:01:30.000000Z"}}}
   script: settle; wait 1; edit heal; settle; hold */Lease; edit beat; jump 60; release; settle; stop
-  branches: ["0: hold api-1; fail_once refuse_write; timer 1; stop"]
+  branches:
+    - "0: hold api-1; fail_once refuse_write; timer 1; stop"
+    - "2: edit worsen; settle; stop"
+    - "2: break_watch Pod; edit replace; settle; jump 20; stop"
+    - "2: edit extend; settle; jump 20; stop"
+    - "2: edit remove; settle; jump 20; stop"
 
 zone_disruption:
   settings: *nodes
@@ -154,11 +185,13 @@ zone_disruption:
     - 3*node zone=large health=False no-schedule=node.kubernetes.io/not-ready
     - node zone=large name=n11
     - node zone=large name=n12
+    - 2*node zone=few health=False no-schedule=node.kubernetes.io/not-ready
+    - node zone=few name=n13
     - 3*node zone=down health=False no-schedule=node.kubernetes.io/not-ready
   edits:
     fail: {patch: Node n1*, to: health=False}
     heal: {patch: Node n1, to: health=True}
-  script: settle; wait 1; edit fail; wait 1; edit heal; settle; wait 4; stop
+  script: settle; wait 1; edit fail; wait 1; jump 20; edit heal; settle; wait 1; jump 45; stop
 
 pod_collection:
   settings: {controllers: [pod-garbage-collector], flags: {terminated-pod-gc-threshold: 3}}
@@ -187,7 +220,7 @@ pod_collection:
 
 binding:
   settings: &binder {controllers: [persistentvolume-binder-controller], flags: {full-workload-status: 1}}
-  script: *once
+  script: settle
   snapshot:
     - node name=n1 zone=a
     - node name=n2 zone=b
@@ -203,6 +236,11 @@ binding:
     - claim beta-class=standard volumeMode=Block
     - claim class=late
     - claim class=late selected=n2
+    - claim class=late selected=n2 mode volumeMode=Block
+    - claim class=late name=used: [at orphan mounts=used]
+    - claim class=local selected=gone resources.requests.storage=9Gi
+    - claim class=local volumeName=pinned: [volume name=pinned class=local in-zone=c]
+    - claim bound=held: [volume name=held claimed]
     - claim class=local selected=n2: [volume class=local in-zone=a, volume=2Gi class=local in-zone=b]
     - claim class=local: [volume class=other reserved]
     - claim class decorated: [volume=1Mi class, volume class deleted, volume class volumeMode=Block, volume class mode, volume class reserved=x, volume=3Gi class, volume=2Gi beta-class decorated]
@@ -224,7 +262,7 @@ binding_errors:
     default: storageclass name=standard default-class
     supply: volume name=v class=c
     delete: {delete: PersistentVolumeClaim a}
-  script: crash; restart; fail_once refuse_write; edit default; settle; edit supply; settle; edit delete; fail_once refuse_write; jump 60; stop
+  script: fail_once refuse_write; edit default; settle; edit supply; settle; edit delete; fail_once refuse_write
 
 attachment:
   settings: {controllers: [attachdetach-controller]}
@@ -237,37 +275,50 @@ attachment:
     - claim name=d bound=kept: [volume name=kept claimed, ready orphan terminating mounts=d]
     - claim name=e bound=raced: [volume name=raced claimed, at orphan mounts=e, at=n2 orphan mounts=e, at=gone orphan mounts=e]
     - claim name=f volumeName=early: [volume name=early, at orphan mounts=f, pending orphan mounts=missing]
+    - claim name=g bound=nfs: [volume name=nfs claimed csi=null nfs.server=files nfs.path=/, at orphan mounts=g, at=n2 orphan mounts=g]
     - claim name=p-tmp bound=own: [volume name=own claimed, at orphan name=p ephemeral]
-  script: fail_once refuse_write; timer 1; jump 310; jump 60; stop
+  script: fail_once refuse_write; jump 310; jump 60
 
 volume_protection:
   settings: {controllers: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]}
   snapshot:
     - claim decorated
     - claim deleted
-    - claim name=a deleted=kubernetes.io/pvc-protection: [succeeded orphan mounts=a]
+    - claim name=a deleted=kubernetes.io/pvc-protection: [succeeded name=p orphan mounts=a]
     - claim name=b deleted=kubernetes.io/pvc-protection finalizer: [pending orphan mounts=b, ready orphan elsewhere mounts=b]
     - claim name=c finalizer=kubernetes.io/pvc-protection: [ready orphan terminating mounts=c]
     - volume
     - volume claimed=a deleted=kubernetes.io/pv-protection
     - volume claimed=gone status.phase=Released deleted=kubernetes.io/pv-protection
   edits:
-    delete: [{delete: PersistentVolumeClaim c}, {delete: Pod a-*}]
-  script: crash; restart; crash persistentvolume-; restart; fail_once refuse_write; edit delete; settle; jump 60; stop
+    delete: [{delete: PersistentVolumeClaim c}, {delete: Pod p}]
+    replace: [{delete: Pod p}, pod name=p]
+  script: fail_once refuse_write; edit delete
+  branches: ["1: break_watch Pod; edit replace"]
 
 garbage_collection:
   settings: {controllers: [config-garbage-collector]}
   snapshot:
     - map name=live: [map of-map=gone decorated, map orphan of-predecessor, map elsewhere]
+    - map name=c of-map=gone
+    - map name=d of-map=gone
+    - map name=e of-map=gone
+    - map finalizer=foregroundDeletion: [map]
+    - map deleted: [map]
     - map of-map=gone of-operator
     - map of-map=gone finalizer=orphan: [map]
     - map of-map=gone finalizer=foregroundDeletion
     - role of-map=gone: [map]
     - map deleted=orphan finalizer: [map of-map=live]
-    - map deleted=foregroundDeletion: [{map: [map finalizer]}, map of-map=live]
+    - map deleted=foregroundDeletion: [{map: [map name=blocker finalizer]}, map of-map=live]
     - map deleted=foregroundDeletion: [map orphan weakly-owned deleted]
     - map name=a deleted=foregroundDeletion of-map=b: [map name=b]
-  script: crash; restart; fail_once refuse_write; jump 60; stop
+  script: fail_once refuse_write; edit unblock; settle; edit delete
+  edits:
+    unblock: {patch: ConfigMap blocker, to: orphan}
+    delete: {delete: ConfigMap live}
+    race: [{patch: ConfigMap c, to: annotated}, {patch: ConfigMap d, to: of-map=live}, {delete: ConfigMap e}, map name=e]
+  branches: ["0: hold api-1; edit race; work 16; stop"]
 
 quota_usage:
   settings: {controllers: [resourcequota-controller]}
@@ -299,6 +350,33 @@ quota_usage:
   edits:
     finish: {patch: Pod p, to: succeeded=0}
     limit: {patch: Pod q, to: activeDeadlineSeconds=9}
+    raise: {patch: ResourceQuota all, to: hard=secrets app=none}
     delete: {delete: ConfigMap m}
   script: settle; stop
-  branches: [edit finish; work 3; stop, edit limit; work 6; stop, edit delete; fail_once refuse_write; stop]
+  branches: [edit finish; work 3; stop, edit limit; settle; stop, edit raise, edit delete; fail_once refuse_write; stop]
+
+namespaces:
+  settings: {controllers: [namespace-controller, serviceaccount-controller]}
+  snapshot:
+    - namespace name=default
+    - namespace name=other emptying
+    - pending elsewhere finalizer
+    - map elsewhere finalizer
+    - secret elsewhere
+    - job elsewhere
+    - map
+  edits:
+    free: {patch: Pod other/*, to: metadata.finalizers=null}
+    finish: [{patch: ConfigMap other/*, to: metadata.finalizers=null}, {delete: ServiceAccount default}]
+  script: >-
+    fail_once refuse_write; edit free; at *:Delete:*; refuse_write;
+    settle; edit finish
+
+# Not a snapshot: the candidates find a Lease whose holder has another configuration.
+foreign_leader:
+  settings: {controllers: [cordon-taint-controller], controller_replicas: 2, user_operations: []}
+  objects:
+    - kind: Lease
+      metadata: {name: cordon-taint-controller, namespace: kube-system}
+      spec: {holderIdentity: other_1, leaseDurationSeconds: 25, leaseTransitions: 7}
+  script: settle; wait 3

@@ -1,0 +1,116 @@
+"""Frame conditions: a controller's write leaves alone what belongs to users and other controllers.
+
+Source: Kubernetes API conventions (spec and status; conditions; finalizers). These are reference
+checks, because real controllers maintain further fields.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import history
+from wavetank.invariants.kube.oracle.field_changes import field_of
+from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
+from wavetank.invariants.topics import Only
+from wavetank.model.api.codec import layout
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.requests import Update, UpdateStatus
+from wavetank.model.client.observed import Asked
+
+_OWNERS = "metadata.ownerReferences"
+_ENDPOINTS = ("metadata.labels", "endpoints", "ports", "subsets")
+
+OWNED_FIELDS: dict[str, tuple[str, ...]] = {
+    "attachdetach-controller": ("status.volumesAttached",),
+    "cordon-taint-controller": ("spec.taints",),
+    "cronjob-controller": ("status",),
+    "daemonset-controller": ("status", _OWNERS, "revision"),
+    "deployment-controller": (
+        *("status", _OWNERS, "metadata.annotations"),
+        *("spec.replicas", "spec.minReadySeconds", "spec.template"),
+    ),
+    "disruption-controller": ("status",),
+    "endpoint-controller": _ENDPOINTS,
+    "endpointslice-controller": _ENDPOINTS,
+    "horizontal-pod-autoscaler": ("status",),
+    "job-controller": ("status", _OWNERS, "metadata.finalizers.batch.kubernetes.io/job-tracking"),
+    "node-lifecycle-controller": ("spec.taints", "status.conditions"),
+    "persistentvolume-binder-controller": (
+        *("status", "spec.claimRef", "spec.volumeName", "spec.storageClassName"),
+        "metadata.annotations.pv.kubernetes.io/bind-completed",
+    ),
+    "persistentvolume-protection-controller": ("metadata.finalizers.kubernetes.io/pv-protection",),
+    "persistentvolumeclaim-protection-controller": (
+        "metadata.finalizers.kubernetes.io/pvc-protection",
+    ),
+    "pod-garbage-collector": ("status.conditions", "status.phase", "status.observedGeneration"),
+    "replicaset-controller": ("status", _OWNERS),
+    "resourcequota-controller": ("status",),
+    "statefulset-controller": (
+        *("status", _OWNERS, "revision", "spec.volumes"),
+        "metadata.labels.statefulset.kubernetes.io/pod-name",
+        "metadata.labels.apps.kubernetes.io/pod-index",
+    ),
+    **dict.fromkeys(GARBAGE_COLLECTORS, (_OWNERS, "metadata.finalizers")),
+}
+"""The paths that each controller may change in an existing object."""
+
+OWNED_CONDITIONS = {
+    "DaemonSet": (),
+    "Deployment": ("Available", "Progressing", "ReplicaFailure"),
+    "HorizontalPodAutoscaler": ("AbleToScale", "ScalingActive", "ScalingLimited"),
+    "Job": ("Suspended", "SuccessCriteriaMet", "Complete", "FailureTarget", "Failed"),
+    "PodDisruptionBudget": ("DisruptionAllowed",),
+    "ReplicaSet": ("ReplicaFailure",),
+    "StatefulSet": (),
+}
+"""The types of the conditions that the controller of each kind maintains."""
+
+_PARENTS = ("metadata", "spec", "status")
+_SETS = ("metadata.labels", "metadata.annotations", "metadata.finalizers")
+
+
+def _foreign_changes(was: Any, now: Any, owned: tuple[str, ...], prefix: str = "") -> Iterator[str]:
+    """Yield the paths outside ``owned`` at which two values differ."""
+    fields = [(e.key, getattr(was, e.name), getattr(now, e.name)) for e in layout(type(was))]
+    if was.rest is not now.rest:
+        keys = (key for key in {**was.rest, **now.rest} if key[:1].isalpha())
+        fields += [(key, was.rest.get(key), now.rest.get(key)) for key in keys]
+    for key, old, new in fields:
+        if old is new or (path := prefix + key) in owned or old == new:
+            continue
+        if path in _PARENTS and hasattr(old, "rest"):
+            yield from _foreign_changes(old, new, owned, f"{path}.")
+        elif path in _SETS:
+            one, other = (dict.fromkeys(e) if isinstance(e, tuple) else e for e in (old, new))
+            paths = {f"{path}.{name}" for name, _ in {*one.items()} ^ {*other.items()}}
+            yield from sorted(paths.difference(owned))
+        else:
+            yield path
+
+
+@history(
+    "kube",
+    source="API conventions: spec and status, typical status properties",
+    sees=(Asked,),
+    by=tuple(OWNED_FIELDS),
+    only=Only(requests=(Update, UpdateStatus)),
+)
+def controller_updates_only_its_own_fields(nothing: None, seen: Asked) -> Iterator[str]:
+    """A controller's update keeps the fields, finalizers and conditions that are not its own."""
+    request, view = seen.request, seen.view
+    owned = OWNED_FIELDS.get(seen.process.partition("#")[0])
+    if not owned or not isinstance(request, Update | UpdateStatus):
+        return
+    new: Any = request.obj
+    old = view.get(new.kind, key_of(new)) if new.kind in view.kinds else None
+    if old is None or request.resource_version != view.resource_version(old):
+        return  # it is based on a response
+    for path in _foreign_changes(old, new, owned):
+        yield f"{seen.sentence()}, and changes {path}, which is not the controller's"
+    if (types := OWNED_CONDITIONS.get(new.kind)) is not None:
+        was, now = (field_of(each.status, "conditions") or () for each in (old, new))
+        for each in () if was is now else was:
+            if each not in now and (name := field_of(each, "type")) not in types:
+                yield f"{seen.sentence()}, and overwrites another writer's condition {name}"
