@@ -137,6 +137,12 @@ def _check_each(
         elif manifests.objects or manifests.resources:
             try:
                 result = check_manifests(manifests, own, focus=focus)
+            except LocatedError as error:
+                if len(prepared) == 1:
+                    raise
+                unread = (*manifests.unread, Unread.of_error(error.place.file, error))
+                why = "it was not checked, because of an invalid document"
+                result = evolve(result, manifests=Manifests((), unread=unread), not_hunted=why)
             except KeyboardInterrupt:  # keep the results of the other environments
                 result = evolve(result, result=evolve(result.result, interrupted=True))
         else:

@@ -31,6 +31,8 @@ _VARIABLE = re.compile(r"\$\((\w+)\)|\$\{(\w+)(?::?-([^{}$]{0,200}))?\}|\$(\w+)"
 _ASSIGNMENT = re.compile(r"""(?m)(?:^|[;\s])(\w+)=["']?([^\s;"']*)""")
 _OWN_NAMESPACE = re.compile(r"\$\(\s*(?:cat|<)\s*[\w/.]+/serviceaccount/namespace\s*\)")
 _WAITS = re.compile(r"\b(until|while)\s|wait[-_]?(for|4x)|dockerize|kubectl.{0,80}\s(wait|rollout)")
+_ONLY_WRITES = re.compile(r"^(echo|printf|sed|yq|jq) |\bcert(s|gen|ificates?)?\b|openssl|cfssl")
+"""Matches a program that puts an address into a file or a certificate, and does not call it."""
 _GIVES_UP = re.compile(r"\|\|\s*(true|:|echo)|\bexit 0|\s-l[te]\s")
 _LOCAL = re.compile(r"localhost|kubernetes(\.default(\.svc.*)?)?|true|false|none|null")
 
@@ -171,7 +173,10 @@ def _in_container(
             yield call
     script = script_of(manifests, workload, container)
     commands = list(split_commands(script))
-    blocks = is_init and (len(commands) == 1 or waits(container, script))
+    is_client = len(commands) == 1 and not _ONLY_WRITES.search(
+        f"{' '.join(commands[0][:1])} {container.name} {container.image}"
+    )
+    blocks = is_init and (is_client or waits(container, script))
     where = f"{'init ' * is_init}container {container.name}"
     path += ".args" if container.rest.get("args") else ".command"
     for words in commands:

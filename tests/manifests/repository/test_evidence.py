@@ -77,6 +77,11 @@ def served_by(kind):
     return [SERVER, service(), service("db", {"app": "webs"}), other]
 
 
+def prepared_by(program):
+    init = container("init", command=[program, "--host", "web.default.svc"])
+    return [workload(pod={"initContainers": [init]}), service()]
+
+
 def beside(name):
     other = workload(reading("loader"), name=name)
     return [workload(reading("leader"), name="leader"), other, with_metadata(SECRET, name="loader")]
@@ -88,6 +93,7 @@ def beside(name):
         ("service-selects-wrong-pods", suspended, False, True),
         ("service-selects-no-pods", relabelled, "get", "patch"),
         ("service-selects-no-pods", served_by, "BuildConfig", "DeploymentConfig"),
+        ("init-containers-deadlock", prepared_by, "register", "/bin/create-cert"),
         ("heap-exceeds-memory-limit", sharing_heap, "JVM_OPTS", "JAVA_OPTS"),
         ("rollout-blocked-by-volume", on_nodes, "worker", "zigbee"),
         ("ingress-backend-missing", routed_by, "traefik", "nginx"),

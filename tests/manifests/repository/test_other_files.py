@@ -7,10 +7,11 @@ import pytest
 
 from tests.checks.small_inputs import as_text, container, obj, workload
 from tests.checks.test_partial_input import SECRET, reading
-from tests.manifests.repository.layouts import BASE, read, unread
+from tests.manifests.repository.layouts import BASE, URL, custom, read, unread, write
 from tests.manifests.repository.test_grading import only_finding
 from tests.manifests.repository.test_surroundings import as_files
 from wavetank.checks.environments import prepare
+from wavetank.checks.runner import check
 from wavetank.manifests.repository.capabilities import without_removed_apis
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: "
@@ -37,6 +38,7 @@ def statuses(files):
         (HEAD + "a\ndata: {a: ${B}}", "unavailable"),
         ([workload(name="a")] * 2, ""),
         ([workload(name="a"), workload(name="a", replicas=2)], "invalid"),
+        (HEAD + "a\n  ${OFF}namespace: b", "unavailable"),
         (HEAD + "{name}", "failed"),
         (HEAD + "web.DOMAIN", "failed"),
         (HEAD + "my_name", "invalid"),
@@ -120,3 +122,33 @@ def test_a_packaged_chart_sees_no_removed_api():
     text = b'APIVersions.Has "batch/v1beta1" APIVersions.Has "batch/v1"'
     edited = gzip.decompress(without_removed_apis("a.tgz", gzip.compress(text)))
     assert edited == text.replace(b"batch/v1beta1", b"BATCH/V1BETA1")
+
+
+@pytest.mark.parametrize("name", ["web.tmpl", "web.yaml.tftpl", "web.yaml.sed"])
+def test_a_template_of_a_manifest_is_skipped(name):
+    assert statuses({name: HEAD + "a"}) == "unavailable"
+
+
+@pytest.mark.slow
+def test_an_environment_that_cannot_be_simulated_spares_the_others():
+    spread = {"maxSkew": 1, "topologyKey": "<a key>", "whenUnsatisfiable": "DoNotSchedule"}
+    broken = workload(pod={"topologySpreadConstraints": [spread]})
+    write(as_files({"a/web.yaml": [broken], "b/web.yaml": [workload()]}))
+    checked = check(["."], budget="1", keep_going=True)
+    assert [each.place.file for each in checked.invalid] == ["a/web.yaml"]
+    assert checked.workloads == 1
+
+
+@pytest.mark.parametrize(("is_merged", "status"), [("true", "failed"), ("false", "invalid")])
+def test_an_application_may_merge_a_fragment(is_merged, status):
+    options = f"syncPolicy: {{syncOptions: [ServerSideApply={is_merged}]}}"
+    app = custom("Application", f"source: {{repoURL: '{URL}', path: a}}, {options}")
+    fragment = obj("Deployment", "other", spec={"replicas": 2})
+    assert statuses({"app.yaml": app, "a/a.yaml": [fragment]}) == status
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "status"), [("test", "failed"), ("staging", "invalid")])
+def test_values_for_a_test_need_not_be_valid(helm, name, status):
+    files = {"c/templates/a.yaml": HEAD + "a{{ .Values.b }}", f"c/{name}-values.yaml": "b: _b"}
+    assert statuses(CHART | files) == status

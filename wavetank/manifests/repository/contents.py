@@ -79,7 +79,8 @@ class Release:
     def judge(self, invalid: Unread) -> Unread:
         """Return an invalid document as skipped, if the invalid value is not the final one."""
         place = invalid.place
-        if invalid.defect is Defect.UNKNOWN_FIELD and not self.may_be_partial:
+        keys = re.findall(r"\$\{\w+}|\$[A-Z]\w+|__\w+__|<[^<>]+>", place.path)
+        if invalid.defect is Defect.UNKNOWN_FIELD and not (self.may_be_partial or keys):
             return invalid
         node, rest = place.tree.find(place.path) if place.tree else (None, "")
         value = "" if rest or node is None or node.value is None else node.value
@@ -91,7 +92,7 @@ class Release:
             ]
         else:
             values = [str(value)]
-        if any(map(PLACEHOLDER.search, (*values, invalid.title))):
+        if any(map(PLACEHOLDER.search, (*values, *keys, invalid.title))):
             fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
             if self.is_literal:
                 return evolve(invalid, fix=fix, message=f"{invalid.message}; {fix}")
@@ -167,7 +168,8 @@ class Environment:
         if invalid.defect is Defect.FEATURE_GATE:
             yield "if your cluster has the gate on, pass --feature-gates NAME=true"
         is_incomplete = invalid.defect is Defect.INCOMPLETE
-        if is_incomplete and _MERGED.search(document.text):
+        is_patch = owner.owner and _MERGED.search(owner.owner.text) and _is_fragment(document)
+        if is_incomplete and (is_patch or _MERGED.search(document.text)):
             yield "correct it, or --exclude it if it is merged into an existing object"
         if owner.owner or owner.is_literal or not self.is_discovered:
             return

@@ -49,18 +49,21 @@ from wavetank.support.errors import BadInput
 DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
 _ASIDE = re.compile(
     r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|[._]?archived?|\.github"
-    r"|[._]?(obsolete|deprecated))(/|$)"
+    r"|[._]?(obsolete|deprecated|old|unused))(/|$)"
 )
 _TEST_DATA = re.compile(
     r"(^|/)(_*test[-_]?(data|cases|files|assets|resources)|[\w-]*fixtures_*|__tests__|golden"
     r"|src/test/resources|(invalid|broken|malformed)[\w-]*)(/|$)"
+    r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
 )
 _VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
 _PATCH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
 _VALUES = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
 _OTHER_TOOL = re.compile(r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$")
 _SETTINGS = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
-_TEMPLATE_FILE = re.compile(r"\.ya?ml\.(j2|jinja2?|tpl|tmpl|gotmpl|template|erb|in|envsubst)$")
+_TEMPLATE_FILE = re.compile(
+    r"\.(j2|jinja2?|(tf)?tpl|(go|c)?tmpl|template|erb|envsubst|mustache|hbs|ejs)$|\.ya?ml\.(in|sed)$"
+)
 
 
 def read_repository(
@@ -234,9 +237,9 @@ class _Survey:
         is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
         return self.is_project and (is_test or self._is_in(_TEST_DATA, folder))
 
-    def _finish(self, draft: Draft, folder: str) -> tuple[Release]:
+    def _finish(self, draft: Draft, path: str) -> tuple[Release]:
         release = draft.finish()
-        return (release.as_partial() if self._is_test_data(folder) else release,)
+        return (release.as_partial() if self._is_test_data(path) else release,)
 
     def _content(self, path: str) -> bytes:
         try:
@@ -384,7 +387,7 @@ class _Survey:
             self.templates.update(each for each in files if not each.startswith(own))
             if not (draft.documents or draft.unread):
                 raise NotRendered("it renders no objects", VALUES_FIX, Obstacle.UNAVAILABLE)
-        return [Root(path, self._finish(draft, folder), not self._is_top(folder))]
+        return [Root(path, self._finish(draft, path), not self._is_top(folder))]
 
     def _directories(self) -> Iterator[_Candidate]:
         folders: dict[str, list[str]] = {}

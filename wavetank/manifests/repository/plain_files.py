@@ -169,7 +169,7 @@ def _is_object(document: Document) -> bool:
 def _configures_tool(document: Document) -> bool:
     if document.get("metadata.annotations", {}).get("config.kubernetes.io/local-config") == "true":
         return True
-    is_tool = document.kind == "Config" or _TOOL_API.match(document.get("apiVersion"))
+    is_tool = document.kind == "Config" or bool(_TOOL_API.match(document.get("apiVersion")))
     if "metadata" not in document.item.value and document.kind.isalpha():  # it has no API group
         is_tool = is_tool or not is_misspelt_kind(document.kind)
-    return bool(is_tool) and not document.is_built_in
+    return is_tool and not document.is_built_in
