@@ -112,6 +112,7 @@ was-paused: {is: progress=DeploymentPaused, status: {conditions: [{type: Progres
 # StatefulSets and DaemonSets. Revision 1 has the current template.
 rev: metadata.labels.controller-revision-hash=$owner-r$text
 revision=1: {kind: ControllerRevision, is: name=$owner-r$text rev=$text template/image=$text, revision: $value}
+colliding: {collides: true}
 rolling: updateStrategy.type=RollingUpdate updateStrategy.rollingUpdate.$text
 on-delete: updateStrategy.type=OnDelete
 statefulset=1: {kind: StatefulSet, is: workload replicas=$text serviceName=db, pods: rev=1}

@@ -31,9 +31,10 @@ from typing import Any
 import yaml
 
 from wavetank.generation.draft import Manifest, manifest, to_object
-from wavetank.model.api.codec import encode
 from wavetank.model.api.rows import KINDS
 from wavetank.model.api.times import format_time, parse_time
+from wavetank.model.api.wire import thaw
+from wavetank.model.controllers.revisions import hash_of, patch_of
 
 BEGINS = "2026-03-08T07:00:30Z"
 """The start of a snapshot's run, just after the clocks in New York have gone forward."""
@@ -93,9 +94,14 @@ def _manifest(words: str, owner: Manifest | None, number: int) -> Manifest:
     data: Manifest = json.loads(Template(text).substitute(values))
     metadata = {"uid": f"uid-{data['metadata']['name']}", **data["metadata"]}
     if owner and data["kind"] == "ControllerRevision":
-        template = to_object(_merged(owner, {"spec": data.pop("spec")})).spec.template
-        data["data"] = {"spec": {"template": {**encode(template), "$patch": "replace"}}}
+        data["data"] = thaw(_revision_data(_merged(owner, {"spec": data.pop("spec")})))
+        if data.pop("collides", False):
+            metadata["name"] = f"{parent}-{hash_of(_revision_data(owner), 0)}"
     return data | manifest(data["kind"], "", metadata=metadata)
+
+
+def _revision_data(owner: Manifest) -> Any:
+    return patch_of(to_object(owner).spec.template)
 
 
 @cache

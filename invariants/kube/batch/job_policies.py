@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.jobs import (
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
+from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.model.api.batch import Job
@@ -37,6 +38,13 @@ def _rounds_to_fail(plane: ControlPlane) -> int:
     ]
     rounds: int = 150 + 2 ** (1 + max(limits, default=0))
     return rounds
+
+
+def _can_start(plane: ControlPlane, pod: Pod) -> bool:
+    """Return whether the pod has started, or has a node and nothing in its spec prevents that."""
+    if pod.status.phase != "Pending":
+        return True
+    return bool(pod.spec.node_name) and stays_healthy(plane, pod.spec, pod.metadata.namespace)
 
 
 @eventually(
@@ -67,7 +75,7 @@ def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]
             and spec.template.spec.restart_policy == "Never"
             and spec.backoff_limit <= MAX_CHECKED_FAILURES
             and not (policy and any(rule.action == "Ignore" for rule in policy.rules))
-            and all(pod.spec.node_name for pod in pods if is_controlled_by(pod, job))
+            and all(_can_start(plane, pod) for pod in pods if is_controlled_by(pod, job))
             and is_admissible(plane, spec.template.spec, job.metadata.namespace)
         ):
             yield (

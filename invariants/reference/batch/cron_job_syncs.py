@@ -169,7 +169,7 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
     """
     for sync, cron in _finished_sync_and_cron_job(syncs, seen):
         writes = [request.obj.status for request, _ in sync.calls_of(UpdateStatus)]
-        if not writes and _was_interrupted(sync, cron):
+        if not writes and not sync.calls_of(Create) and _was_interrupted(sync, cron):
             continue
         status, name = writes[-1] if writes else cron.status, f"CronJob {sync.key}"
         jobs = sync.view.managed_by(Job, cron.metadata.uid)
@@ -183,7 +183,7 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
         for request, _ in sync.calls_of(Create):
             if cron.spec.concurrency_policy == "Replace":
                 expected = []
-            if _was_interrupted(sync, cron) and _is_final_error(sync.calls[-2][1]):
+            if _was_interrupted(sync, cron) and _is_final_error(sync.calls[-1 - len(writes)][1]):
                 continue  # the Job was not created, or the existing one not found (anomaly T22)
             answers = (response.obj for _, response in reversed(sync.calls) if response.ok)
             job = next((each for each in answers if isinstance(each, Job)), None)

@@ -14,6 +14,7 @@ from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -59,7 +60,11 @@ def pdb_condition_matches_disruptions_allowed(
     for seen in (each for each in observed if each.by.startswith("disruption-controller")):
         status = seen.obj.status
         is_allowed = status.disruptions_allowed > 0
-        for each in status.rest.get("conditions") or ():
+        conditions = status.rest.get("conditions") or ()
+        is_missing = all(each["type"] != "DisruptionAllowed" for each in conditions)
+        if is_missing and BUDGET_CONDITIONS in after.config.flags:
+            yield f"{seen.sentence()}: it has no DisruptionAllowed condition"
+        for each in conditions:
             found = each["status"] == "True", each.get("reason") == "SufficientPods"
             is_current = each.get("observedGeneration", 0) == status.observed_generation
             if each["type"] == "DisruptionAllowed" and (

@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.oracle.endpoints import managing_service
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import (
     GARBAGE_COLLECTORS,
@@ -32,6 +33,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.client.observed import Asked
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
@@ -63,7 +65,7 @@ def controller_sends_no_noop_update(nothing: None, seen: Asked) -> Iterator[str]
     if (
         obj == cached
         and obj.kind != PodDisruptionBudget.kind
-        and getattr(obj, "endpoints", None) != ()
+        and not _replaces_empty_slice(view, obj)
     ):
         yield f"{seen.sentence()}, but the update changes nothing"
     if isinstance(request, UpdateStatus):
@@ -81,6 +83,13 @@ def controller_sends_no_noop_update(nothing: None, seen: Asked) -> Iterator[str]
                     f"{seen.sentence()}: condition {each.type} changes at t={view.now} s, but its "
                     f"lastTransitionTime is {since}"
                 )
+
+
+def _replaces_empty_slice(view: View, obj: Any) -> bool:
+    """Return whether the object is an empty EndpointSlice, and its Service has another slice."""
+    if getattr(obj, "endpoints", None) != ():
+        return False
+    return [*map(managing_service, view.list(obj.kind))].count(managing_service(obj)) > 1
 
 
 def _without_times(status: Any) -> Any:

@@ -33,6 +33,8 @@ def _find_unfinished_work(namespace: Namespace, inside: list[Any]) -> Iterator[s
         yield "it is empty, but still has the kubernetes finalizer"
     for obj in (each for each in pods or built_in if not is_deleting(each)):
         yield f"{obj.kind} {key_of(obj)} has not been deleted"
+    if pods and not namespace.status.conditions:
+        yield "it reports no conditions while it waits for its pods"
     true = {each.type for each in namespace.status.conditions if each.status == "True"}
     expected = {"NamespaceContentRemaining"}
     if any(obj.metadata.finalizers for obj in built_in):

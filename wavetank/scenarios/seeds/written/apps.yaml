@@ -12,6 +12,8 @@ stateful_set_states:
     - statefulset=3 minReadySeconds=30: [revision, member=0 ready=20, member=1 ready=5]
     - statefulset=2: [revision, member=0 ready terminating]
     - statefulset=2: [revision, member=0 succeeded]
+    - statefulset: [revision=0 colliding]
+    - statefulset=0: [revision colliding orphan of-predecessor]
     - statefulset=2 expressions with-claims: [revision, storing=0, data=0 orphan]
     - statefulset=0: [revision, ready, ready orphan, member=0 ready orphan terminating, member=1 ready app=other, revision=0 app=other]
     - statefulset=0 parallel: [revision, member=0 unready, member=1 failed]
@@ -101,6 +103,8 @@ daemon_set_states:
     - daemonset=c: [revision, ready at=c1, ready at=c2, ready at=c3, ready, ready at=b1 terminating]
     - daemonset=c template/tolerates=5: [revision, ready at=c1]
     - daemonset deleted: [revision]
+    - daemonset: [revision=0 colliding]
+    - daemonset=b minReadySeconds=30: [revision, ready=35 at=b1, ready=20 at=b2, ready=5 at=b3]
     - daemonset expressions: [revision, ready app=other, ready orphan terminating]
     - daemonset=none surging=50%: [revision, ready rev=0]
     - daemonset=c: [revision, ready at=c1, failed at=c2, failed at=c3]
@@ -147,12 +151,13 @@ daemon_set_errors:
   edits:
     wipe: *wipe
     fail: {patch: Pod b-1, to: failed=0}
+    again: {patch: Pod b-2, to: failed=0}
     untaint: {patch: Node n3, to: taints=null}
     move: {patch: Node n3, to: pool=a}
     taint: {patch: Node n3, to: no-execute}
     join: node name=n4 pool=a
     forget: {delete: ControllerRevision b-*}
-  script: fail_once refuse_write; edit fail; settle; timer 1; edit untaint; settle; stop
+  script: fail_once refuse_write; edit fail; settle; timer 1; edit again; settle; edit untaint; settle; stop
   branches:
     - "0: hold api-1; edit wipe; work 14; stop"
     - edit move; work 8; stop
@@ -188,6 +193,7 @@ deployment_states:
     - deployment surge=0 unavailable=10%: [new=0, old=4]
     - deployment=2 surge=0 unavailable=5: [new=0, old=2]
     - deployment=2: [new=3, old=1]
+    - deployment: [new=1 available=0, old=2 available=0, older=2 available=0]
     - deployment recreate: [new=0, old=2, older=1]
     - deployment recreate: [{old=0: [ready terminating]}]
     - deployment recreate: [new=0, {old=0: [unready status.phase=Unknown]}]
@@ -227,7 +233,7 @@ deployment_errors:
     stop: {delete: Pod *, grace: 0, only: first}
     wipe: {delete: ReplicaSet b-*}
   script: fail_once refuse_write; edit stop; settle; jump 60; stop
-  branches: ["0: hold api-1; edit wipe; work 14; stop"]
+  branches: ["0: hold api-1; edit wipe; work 14; stop", "0: at *:Delete:*; refuse_write; work 3; stop"]
 
 replica_set_states:
   settings: &replicas {controllers: [replicaset-controller], flags: *full}
@@ -298,3 +304,21 @@ single_failures:
   script: >-
     settle; edit roll; fail_once refuse_write *:Delete:*; edit wipe; fail_once refuse_write *:Create:*;
     edit prune; fail_once refuse_write *:Delete:*; edit delete; settle; stop
+
+# Only expectations protect the controllers from their stale caches.
+stale_caches:
+  settings: {controllers: [replicaset-controller, job-controller, daemonset-controller], stale_controller_consistency: false}
+  snapshot:
+    - node name=n1 pool=a
+    - replicaset=2: [ready]
+    - replicaset: [2*ready]
+    - daemonset: [revision]
+    - daemonset surging: [revision, ready rev=0]
+    - job size=3: [succeeded, failed]
+    - job parallelism=1: [2*ready]
+    - job name=done: [succeeded]
+  edits:
+    touch: [{patch: ReplicaSet *, to: annotated}, {patch: DaemonSet *, to: annotated}, {patch: Job job*, to: activeDeadlineSeconds=5}]
+    collect: {delete: Pod done-*}
+  script: hold */Pod; settle; edit touch; settle; release; settle; stop
+  branches: ["0: hold replicaset*; hold daemonset*; hold */Job; at *:UpdateStatus:Job 2; send; edit collect; work 40; stop"]

@@ -132,6 +132,18 @@ job_errors:
     - "0: hold */Job; edit touch; work 50; stop"
     - "0: hold api-1; fail_once refuse_write *:Pod; stop"
 
+job_backoff:
+  settings: *job
+  snapshot:
+    - job name=a size=4: [failed=8, ready name=p, ready name=q, ready name=r]
+  edits:
+    fail: {patch: Pod p, to: failed=0}
+    succeed: {patch: Pod q, to: succeeded=-10}
+    again: {patch: Pod r, to: failed=-20}
+    suspend: {patch: Job a, to: suspend=true}
+    resume: {patch: Job a, to: suspend=false}
+  script: settle; edit fail; settle; wait 1; edit succeed; wait 1; edit again; settle; edit suspend; wait 1; edit resume; settle; stop
+
 job_cleanup:
   settings: *job
   snapshot:

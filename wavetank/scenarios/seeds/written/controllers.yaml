@@ -69,6 +69,8 @@ autoscaler_states:
     - target=1: [2*hpa cpu, ready uses=90]
     - target=1: [hpa cpu, ready uses=900, ready uses=1 elsewhere, hpa cpu elsewhere]
     - target=2: [hpa cpu, 2*ready uses=55]
+    - target=1: [hpa cpu, ready uses=80, pending]
+    - target=1: [hpa cpu, ready uses=80, unready=890 uses=900]
     - target=1: [hpa cpu per-pod, pending]
     - target=1: [hpa cpu, ready requests=0 uses=5]
     - target=2: [hpa cpu, ready=890 uses=200, ready uses=900 status.conditions=null, ready uses=900 status.startTime=null]
@@ -191,7 +193,7 @@ zone_disruption:
   edits:
     fail: {patch: Node n1*, to: health=False}
     heal: {patch: Node n1, to: health=True}
-  script: settle; wait 1; edit fail; wait 1; jump 20; edit heal; settle; wait 1; jump 45; stop
+  script: settle; wait 1; edit fail; wait 1; jump 20; edit heal; settle; jump 20; stop
 
 pod_collection:
   settings: {controllers: [pod-garbage-collector], flags: {terminated-pod-gc-threshold: 3}}
@@ -215,7 +217,7 @@ pod_collection:
     - ready at=late
   edits:
     join: node name=late
-  script: settle; hold */Node; edit join; timer 3; stop
+  script: settle; hold */Node; edit join; timer 3
   branches: ["0: fail_once refuse_write; timer 1; at *:Get:*; refuse_write; settle; timer 1; stop"]
 
 binding:
@@ -265,7 +267,7 @@ binding_errors:
   script: fail_once refuse_write; edit default; settle; edit supply; settle; edit delete; fail_once refuse_write
 
 attachment:
-  settings: {controllers: [attachdetach-controller]}
+  settings: {controllers: [attachdetach-controller, persistentvolume-binder-controller]}
   snapshot:
     - node name=n1 foreign attached=done in-use=busy attached=shared attached=kept
     - node name=n2 health=Unknown in-use=moved attached=readable
@@ -274,10 +276,10 @@ attachment:
     - claim name=c bound=shared: [volume name=shared claimed mode, at orphan mounts=c, at=n2 orphan mounts=c]
     - claim name=d bound=kept: [volume name=kept claimed, ready orphan terminating mounts=d]
     - claim name=e bound=raced: [volume name=raced claimed, at orphan mounts=e, at=n2 orphan mounts=e, at=gone orphan mounts=e]
-    - claim name=f volumeName=early: [volume name=early, at orphan mounts=f, pending orphan mounts=missing]
+    - claim name=f volumeName=early: [volume=1Mi name=early, at orphan mounts=f, pending orphan mounts=missing]
     - claim name=g bound=nfs: [volume name=nfs claimed csi=null nfs.server=files nfs.path=/, at orphan mounts=g, at=n2 orphan mounts=g]
     - claim name=p-tmp bound=own: [volume name=own claimed, at orphan name=p ephemeral]
-  script: fail_once refuse_write; jump 310; jump 60
+  script: fail_once refuse_write attach*; jump 310; jump 60
 
 volume_protection:
   settings: {controllers: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]}
@@ -309,6 +311,8 @@ garbage_collection:
     - map of-map=gone finalizer=orphan: [map]
     - map of-map=gone finalizer=foregroundDeletion
     - role of-map=gone: [map]
+    - role name=r: [map orphan of-predecessor]
+    - map deleted=foregroundDeletion: [map elsewhere]
     - map deleted=orphan finalizer: [map of-map=live]
     - map deleted=foregroundDeletion: [{map: [map name=blocker finalizer]}, map of-map=live]
     - map deleted=foregroundDeletion: [map orphan weakly-owned deleted]
@@ -333,13 +337,14 @@ quota_usage:
     - quota scope=NotBestEffort priority-scope=NotIn
     - quota priority-scope=In
     - quota scope=PriorityClass
+    - quota elsewhere scope=NotTerminating hard=cpu
     - ready name=p requests sidecar init overhead.cpu=10m priorityClassName=high
     - ready limits terminating activeDeadlineSeconds=5000
     - ready resources.requests.cpu=300m priorityClassName=low
-    - pending name=q
+    - pending
     - failed requests
     - succeeded requests
-    - ready elsewhere
+    - ready elsewhere requests
     - service port udp-port type=NodePort
     - service port type=LoadBalancer
     - service port type=LoadBalancer allocateLoadBalancerNodePorts=false
@@ -349,7 +354,7 @@ quota_usage:
     - job
   edits:
     finish: {patch: Pod p, to: succeeded=0}
-    limit: {patch: Pod q, to: activeDeadlineSeconds=9}
+    limit: {patch: Pod other/*, to: activeDeadlineSeconds=9}
     raise: {patch: ResourceQuota all, to: hard=secrets app=none}
     delete: {delete: ConfigMap m}
   script: settle; stop
@@ -371,6 +376,7 @@ namespaces:
   script: >-
     fail_once refuse_write; edit free; at *:Delete:*; refuse_write;
     settle; edit finish
+  branches: ["1: settle", "5: settle"]
 
 # Not a snapshot: the candidates find a Lease whose holder has another configuration.
 foreign_leader:
