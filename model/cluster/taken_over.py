@@ -4,7 +4,7 @@ Objects are stored with their UIDs and statuses, without validation. The contain
 are running. Processes share their listed caches, and their queues hold only PodDisruptionBudgets,
 ResourceQuotas and unscheduled pods. Kubelets do not renew leases, and the kubelet of a node whose
 readiness is Unknown is permanently down. No volume needs to be attached. A control plane without
-kubelets is not assumed to have converged, so its controllers start with all objects queued.
+kubelets is not assumed to have converged, so its controllers have yet to start.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.processes import with_process
+from wavetank.model.cluster.processes import crash, with_process
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue
@@ -105,10 +105,11 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
         faults=Faults(config.faults),
     )
     counted = (*served.some(PodDisruptionBudget.kind), *served.some("ResourceQuota"))
-    queued = (*counted, *listed(Pod.kind).on_node("")) if config.nodes else config.running or ()
+    queued = (*counted, *listed(Pod.kind).on_node(""))
     news = [WatchEvent("ADDED", obj.kind, key_of(obj), obj, None, REVISION) for obj in queued]
     for name in playing:
-        plane = _told(plane, cast[name], news)
+        is_up = config.nodes or not cast[name].watches
+        plane = _told(plane, cast[name], news) if is_up else crash(plane, cast[name])
     return plane
 
 

@@ -56,6 +56,7 @@ restarts: {status: {containerStatuses: [{name: c, restartCount: $value}]}}
 init: {spec: {initContainers: [{name: i, image: "init:1", ports: [{name: http, containerPort: 7000}]}]}}
 init-exit: {is: init, status: {initContainerStatuses: [{name: i, restartCount: 2, state: {terminated: {exitCode: $value}}}]}}
 variable=MODE: {spec: {containers: [{name: c, env: [{name: $text, value: "1"}]}]}}
+duplicates: {is: variable variable tolerates-unready tolerates-unready, spec: {containers: [{name: c, ports: [{containerPort: 53}, {containerPort: 53}]}]}}
 second: {spec: {containers: [{name: d, image: "web:1"}]}, status: {containerStatuses: [{name: d, state: {terminated: {exitCode: 3, finishedAt: t-$text}}}]}}
 stopped: {status: {containerStatuses: [{name: c, state: {terminated: {finishedAt: t-$text}}}]}}
 sidecar: {spec: {initContainers: [{name: s, image: "proxy:1", restartPolicy: Always, ports: [{name: http, containerPort: 9000}], resources: {requests: {cpu: 100m}}}]}}

@@ -26,6 +26,7 @@ from wavetank.generation.subjects import all_subjects
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.work import Restart
 from wavetank.runs.run import Run
 from wavetank.scenarios.combinations import Covering, Disturbance, combinations_of
 from wavetank.scenarios.ending import end_run
@@ -180,6 +181,9 @@ class ScenarioSearch:
             self.rejected[str(error)] += 1
             return None
         run.skip_targets(self._is_reached)
+        for name in run.world.names if config.running else ():
+            if not run.findings and not run.world.processes[name].up:
+                run.step(Restart(name))
         return _Position(Player(run, evolve(cluster, config=run.config)), self._features())
 
     def _suits_session(self, cluster: Cluster, config: Any) -> bool:

@@ -8,7 +8,7 @@ stateful_set_states:
   snapshot:
     - statefulset=2 foreign with-claims ordinals.start=3 template/decorated template/scratch template/scratch=data
     - statefulset serviceName= template/subdomain=x template/hostname=x revisionHistoryLimit=-1: [revision=0, revision]
-    - statefulset=2 deleted: [revision, member=0 failed, member=1 ready orphan]
+    - statefulset=2 deleted: [revision, revision=0 orphan, member=0 failed, member=1 ready orphan]
     - statefulset=3 minReadySeconds=30: [revision, member=0 ready=20, member=1 ready=5]
     - statefulset=2: [revision, member=0 ready terminating]
     - statefulset=2: [revision, member=0 succeeded]
@@ -20,7 +20,7 @@ stateful_set_states:
     - statefulset=2: [revision, member=0 ready status.phase=Failed, member=1 ready status.phase=Pending]
     - statefulset=2: [revision, member=0 unready, member=1 failed, member=2 ready]
     - statefulset=4 parallel: [revision, member=0 failed, member=1 failed terminating, member=2 unready, member=5 unready, member=6 ready terminating]
-    - statefulset: [revision orphan, ready metadata.name=$owner-0 decorated, ready orphan, ready, ready orphan metadata.name=$owner-x-1]
+    - statefulset: [revision=0, revision orphan, ready metadata.name=$owner-0 decorated, ready orphan, ready, ready orphan metadata.name=$owner-x-1]
     # Scaling down
     - statefulset=0: [revision, member=9 unready, member=10 ready]
     - statefulset=0: [revision, member=0 unready, member=1 unready]
@@ -102,7 +102,7 @@ daemon_set_states:
     - daemonset=b template/for=b2 template/for=b3: [revision, for=b3, for=gone, ready at=gone, pending]
     - daemonset=c: [revision, ready at=c1, ready at=c2, ready at=c3, ready, ready at=b1 terminating]
     - daemonset=c template/tolerates=5: [revision, ready at=c1]
-    - daemonset deleted: [revision]
+    - daemonset deleted: [revision orphan, ready orphan]
     - daemonset: [revision=0 colliding]
     - daemonset=b minReadySeconds=30: [revision, ready=35 at=b1, ready=20 at=b2, ready=5 at=b3]
     - daemonset expressions: [revision, ready app=other, ready orphan terminating]
@@ -157,7 +157,7 @@ daemon_set_errors:
     taint: {patch: Node n3, to: no-execute}
     join: node name=n4 pool=a
     forget: {delete: ControllerRevision b-*}
-  script: fail_once refuse_write; edit fail; settle; timer 1; edit again; settle; edit untaint; settle; stop
+  script: fail_once refuse_write; timer 1; edit fail; settle; timer 1; edit again; settle; edit untaint; settle; stop
   branches:
     - "0: hold api-1; edit wipe; work 14; stop"
     - edit move; work 8; stop
@@ -322,3 +322,13 @@ stale_caches:
     collect: {delete: Pod done-*}
   script: hold */Pod; settle; edit touch; settle; release; settle; stop
   branches: ["0: hold replicaset*; hold daemonset*; hold */Job; at *:UpdateStatus:Job 2; send; edit collect; work 40; stop"]
+
+# Each workload is replaced by another of its name, while its controller still expects a pod.
+recreated_owners:
+  settings: {controllers: [replicaset-controller, job-controller, daemonset-controller], stale_controller_consistency: false}
+  snapshot: [node name=n1 pool=a, replicaset name=a, job name=b, daemonset name=c]
+  edits:
+    delete: [{delete: ReplicaSet a}, {delete: Job b, propagation: Background}, {delete: DaemonSet c}]
+    create: [replicaset name=a, job name=b, daemonset name=c]
+  script: hold */Pod; settle; edit delete; edit create; settle; release; settle; stop
+  branches: ["2: break_watch /ReplicaSet; break_watch /Job; break_watch /DaemonSet; edit delete; edit create; settle; stop"]

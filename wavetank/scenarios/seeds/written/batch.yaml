@@ -8,6 +8,9 @@ job_states:
     # Starting, scaling and suspending
     - job indexed=2 foreign status.startTime=null template/decorated template/init template/sidecar
     - job completions=0
+    - job podReplacementPolicy=Failed: [2*ready terminating]
+    - job indexed=2 parallelism=1 podReplacementPolicy=Failed: [ready index=0 terminating, ready index=1 terminating, ready index=4 terminating]
+    - job completions=1 status.succeeded=2: [ready duplicates]
     - job indexed=1 template/variable template/hostname=own template/subdomain=peers
     - job indexed=1 template/variable=JOB_COMPLETION_INDEX template/tracked
     - job lacks=Suspended lacks=FailureTarget lacks=Failed lacks=Complete: [ready]

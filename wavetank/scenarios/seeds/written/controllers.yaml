@@ -7,6 +7,7 @@ endpoint_states:
   snapshot:
     - node name=n1
     - node name=n2 zone=a
+    - service port clusterIP=None trafficDistribution=PreferClose
     - service port udp-port decorated headless-label: [ready, unready, ready terminating, unready terminating, failed, succeeded, at, ready elsewhere, at ip=10.9.0.1]
     - service port publishNotReadyAddresses=true: [unready, ready terminating, failed]
     - service port=http udp-port=http: [ready listens, ready listens=81, ready sidecar, ready]
@@ -69,6 +70,9 @@ autoscaler_states:
     - target=1: [2*hpa cpu, ready uses=90]
     - target=1: [hpa cpu, ready uses=900, ready uses=1 elsewhere, hpa cpu elsewhere]
     - target=2: [hpa cpu, 2*ready uses=55]
+    - target=2: [hpa external at-once load=15G, 2*ready]
+    - target=2: [hpa per-pod at-once, 2*ready uses=15000000000]
+    - target=2: [hpa cpu at-once, 2*ready uses=0]
     - target=1: [hpa cpu, ready uses=80, pending]
     - target=1: [hpa cpu, ready uses=80, unready=890 uses=900]
     - target=1: [hpa cpu per-pod, pending]
@@ -152,7 +156,7 @@ node_lifecycle:
     - node zone=e health=False no-execute
     - node zone=d region=far health=False
     - node name=n5 zone=a no-execute no-execute=example.com/b
-    - ready foreign
+    - ready foreign duplicates
     - ready disrupted=False tolerates=-1
     - succeeded
     - ready terminating
@@ -161,7 +165,7 @@ node_lifecycle:
     - ready name=p tolerates=30
     - ready at=n2
     - ready at=n3 tolerates-unready
-    - ready at=n4 foreign
+    - ready at=n4 foreign duplicates
     - ready at=n5 tolerates
     - ready at=n5 tolerates=500 tolerates-all=8
   edits:
@@ -212,7 +216,7 @@ pod_collection:
     - ready at=n3 terminating
     - pending
     - pending deleted
-    - ready at=gone foreign disrupted=False metadata.generation=2
+    - ready at=gone duplicates foreign disrupted=False metadata.generation=2
     - at=gone
     - ready at=late
   edits:
@@ -262,9 +266,12 @@ binding_errors:
     - claim name=c class
   edits:
     default: storageclass name=standard default-class
+    hidden: claim name=d class
+    reserve: volume name=w class reclaimed reserved=d claimRef.uid=uid-0005  # the first new object
     supply: volume name=v class=c
     delete: {delete: PersistentVolumeClaim a}
   script: fail_once refuse_write; edit default; settle; edit supply; settle; edit delete; fail_once refuse_write
+  branches: ["0: hold */PersistentVolumeClaim; edit hidden; settle; edit reserve; fail_once refuse_write; stop"]
 
 attachment:
   settings: {controllers: [attachdetach-controller, persistentvolume-binder-controller]}
@@ -371,18 +378,20 @@ namespaces:
     - job elsewhere
     - map
   edits:
+    reuse: [namespace name=other, map name=new elsewhere]
     free: {patch: Pod other/*, to: metadata.finalizers=null}
     finish: [{patch: ConfigMap other/*, to: metadata.finalizers=null}, {delete: ServiceAccount default}]
   script: >-
     fail_once refuse_write; edit free; at *:Delete:*; refuse_write;
     settle; edit finish
-  branches: ["1: settle", "5: settle"]
+  branches: ["1: settle", "5: settle", "5: hold */Namespace; edit finish; wait 1; edit reuse; wait 2; stop"]
 
 # Not a snapshot: the candidates find a Lease whose holder has another configuration.
 foreign_leader:
-  settings: {controllers: [cordon-taint-controller], controller_replicas: 2, user_operations: []}
+  settings: {controllers: [cordon-taint-controller], controller_replicas: 2, user_operations: [], faults: {refuse write: 2, lose answer: 2, stop leader: 1}}
   objects:
     - kind: Lease
       metadata: {name: cordon-taint-controller, namespace: kube-system}
       spec: {holderIdentity: other_1, leaseDurationSeconds: 25, leaseTransitions: 7}
   script: settle; wait 3
+  branches: [at *:Update:Lease; refuse_write; wait 1, at *:Update:Lease; lose_answer; wait 1, stop_leader; wait 1]
