@@ -73,7 +73,7 @@ _SETS = ("metadata.labels", "metadata.annotations", "metadata.finalizers")
 
 def _foreign_changes(was: Any, now: Any, owned: tuple[str, ...], prefix: str = "") -> Iterator[str]:
     """Yield the paths outside ``owned`` at which two values differ."""
-    fields = [(e.key, getattr(was, e.name), getattr(now, e.name)) for e in layout(type(was))]
+    fields = [(e.key, getattr(was, e.name), getattr(now, e.name)) for e in layout(was.__class__)]
     if was.rest is not now.rest:
         keys = (key for key in {**was.rest, **now.rest} if key[:1].isalpha())
         fields += [(key, was.rest.get(key), now.rest.get(key)) for key in keys]

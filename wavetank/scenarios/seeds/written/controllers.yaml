@@ -271,7 +271,7 @@ binding_errors:
     supply: volume name=v class=c
     delete: {delete: PersistentVolumeClaim a}
   script: fail_once refuse_write; edit default; settle; edit supply; settle; edit delete; fail_once refuse_write
-  branches: ["0: hold */PersistentVolumeClaim; edit hidden; settle; edit reserve; fail_once refuse_write; stop"]
+  branches: ["1: hold */PersistentVolumeClaim; edit hidden; settle; edit reserve; fail_once refuse_write; stop"]
 
 attachment:
   settings: {controllers: [attachdetach-controller, persistentvolume-binder-controller]}
