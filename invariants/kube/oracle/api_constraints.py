@@ -210,6 +210,10 @@ QueuingConfiguration: queues handSize>queues
 ResourceQuotaSpec: scopes=NotTerminating hard.services
 PriorityClass: metadata.name=system-other
 Event: regarding !type=Normal|Warning eventTime; eventTime !action; regarding series !series.count>1
+ControllerRevision: !data
+MetricIdentifier: !name
+NodeSelector: !nodeSelectorTerms
+TopologySpreadConstraint PodAffinityTerm: !topologyKey
 Role: rules.nonResourceURLs
 Namespace: status.phase=Terminating !metadata.deletionTimestamp
 JSONSchemaProps: !type !x-kubernetes-preserve-unknown-fields !x-kubernetes-int-or-string;

@@ -150,6 +150,9 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
             *values_at(it, "spec.volumes.name")
         }.issuperset(values_at(it, "spec.containers.volumeMounts.name")),
     },
+    "Container": {
+        "ports have different names": lambda it: _is_unique(values_at(it, "ports.name")),
+    },
     "ProjectedVolumeSource": {
         "sources have different paths": lambda it: _is_unique(
             [

@@ -751,6 +751,7 @@ sessions:
   relations:  # between the items of lists and maps, which probes do not vary
     - use: *pod
     - container: {image: "web@sha256:0000000000000000000000000000000000000000000000000000000000000000", ports: [&host {containerPort: 80, hostPort: 80}, {<<: *host, protocol: UDP}, {<<: *host, hostIP: 10.2.0.1}]}
+    - container: {ports: [{name: a, containerPort: 80}, {name: a, containerPort: 81}]}
     - container: {ports: [*host, {<<: *host, containerPort: 81}]}
     - container: {resources: {requests: {example.com/gpu: "1"}}}
     - container: {resources: {limits: {example.com/gpu: 500m}}}
