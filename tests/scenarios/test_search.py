@@ -78,3 +78,21 @@ def test_without_hints_a_prepared_configuration_is_not_used():
     assert (prepared.config, prepared.scenarios) == (prepared.defect.config, None)
     assert unknown.config == KUBE.config()
     assert unknown.scenarios is not None
+
+
+@pytest.mark.parametrize(
+    "recipe",
+    [
+        {"subject": "volume_scheduling", "pods": 3, "p3.volumes": "disk", "vary.volumes": "gce"},
+        {
+            "subject": "daemon_set_rejected",
+            "nodes.zones": "aa",
+            "web.pod.containers": True,
+            "web.pod.containers.extra": "app",
+            "vary.containers": "pod-level limits",
+        },
+    ],
+    ids=["one disk mounted twice", "requests above the pod-level limit"],
+)
+def test_a_variation_that_blocks_pods_raises_no_alarm(recipe):
+    assert not ScenarioSearch(CHECKER, Random(0)).play(Scenario(recipe, ())).run.findings

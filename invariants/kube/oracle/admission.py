@@ -6,6 +6,7 @@ call the model's admission chain.
 
 from __future__ import annotations
 
+from wavetank.invariants.feasibility.problem import requests_of
 from wavetank.invariants.kube.oracle.limit_ranges import within_limit_ranges
 from wavetank.invariants.kube.oracle.pod_security import is_rejected_in
 from wavetank.model.api.carried import items_of
@@ -47,6 +48,7 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
         and not _is_refused_by_its_node(plane, spec, namespace)
         and not (spec.node_name and spec.rest.get("schedulingGates"))  # valid only in a template
         and limited is not None
+        and not _exceeds_pod_limits(spec)
         and not _may_be_denied_by_policy(plane)
         and not is_rejected_in(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
@@ -95,6 +97,14 @@ def _may_be_denied_by_policy(plane: ControlPlane) -> bool:
         for rule in each.spec.rest["matchConstraints"].get("resourceRules") or ()
         for resource in rule.get("resources") or ()
     )
+
+
+def _exceeds_pod_limits(spec: PodSpec) -> bool:
+    """Return whether the containers request more than a pod-level limit, which a template may."""
+    if spec.resources is None:
+        return False
+    requests = requests_of(PodSpec(spec.containers, init_containers=spec.init_containers))
+    return any(requests.get(name, 0) > limit for name, limit in spec.resources.limits.items())
 
 
 def _has_priority_class(plane: ControlPlane, spec: PodSpec) -> bool:

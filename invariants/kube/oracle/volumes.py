@@ -226,13 +226,13 @@ def _lacks_volumes(storage: StorageObjects, pod: Pod, node: Node, others: Sequen
 
 def _inline_disks(pod: Pod) -> dict[tuple[Any, ...], bool]:
     """Return the disks that the pod names without a claim, and whether readers can share each."""
-    return {
-        (source, *map(each[source].get, fields)): bool(each[source].get("readOnly"))
-        and source != "awsElasticBlockStore"
-        for each in pod.spec.rest.get("volumes") or ()
-        for source, fields in _DISK_ID_FIELDS.items()
-        if each.get(source)
-    }
+    disks: dict[tuple[Any, ...], bool] = {}
+    for each in pod.spec.rest.get("volumes") or ():
+        for source in filter(each.get, _DISK_ID_FIELDS):
+            disk = source, *map(each[source].get, _DISK_ID_FIELDS[source])
+            is_shared = bool(each[source].get("readOnly")) and source != "awsElasticBlockStore"
+            disks[disk] = is_shared and disks.get(disk, True)
+    return disks
 
 
 def _attach_limits(storage: StorageObjects, node: Node) -> dict[str, float]:
