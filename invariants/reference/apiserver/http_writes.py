@@ -234,12 +234,8 @@ def dry_run_rejected_and_noop_requests_store_nothing(
     if it.is_dry_run or not it.is_accepted:
         yield f"{it.seen.sentence()}, which must have no effect, but it wrote {changed[0]}"
     elif it.sent.method == "DELETE" and it.sent.name and it.old and it.seen.new:
-        if not any(
-            differences(
-                *(e["metadata"] | {"resourceVersion": ""} for e in (it.old, thaw(it.seen.new))),
-                Field(""),
-            )
-        ):
+        first, last = (e["metadata"] | {"resourceVersion": ""} for e in (it.old, thaw(it.seen.new)))
+        if first == last:
             yield f"{it.seen.sentence()} and changed no metadata, but it wrote {changed[0]}"
     elif (
         it.sends_object
