@@ -7,13 +7,14 @@ import pytest
 from wavetank.defects.source_edit import SourceEdit, apply_edits
 from wavetank.extensions import invariants_for
 from wavetank.generation.clusters import build_cluster
-from wavetank.generation.snapshots import snapshot_manifests
+from wavetank.generation.snapshots import snapshot_cases
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.worlds.kube import KUBE
 from wavetank.scenarios.search import ScenarioSearch
 from wavetank.scenarios.seed_corpus import real_seeds, seed_tiers
+from wavetank.scenarios.shrink import shrink_scenario
 
 SEEDS = {each.name: each for each in seed_tiers()[0]}
 SNAPSHOTS = [name for name, each in SEEDS.items() if each.is_snapshot]
@@ -28,13 +29,13 @@ def violated(name):
 
 
 def test_words_describe_an_owner_and_its_pods():
-    job, *pods = snapshot_manifests([{"job name=a parallelism=2": ["2*failed=30", "absent"]}])
+    job, *pods = snapshot_cases([{"job name=a parallelism=2": ["2*failed=30", "absent"]}])[0]
     assert (job["spec"]["parallelism"], len(pods)) == (2, 2)
     assert pods[1]["metadata"]["ownerReferences"][0]["uid"] == job["metadata"]["uid"]
     ended = pods[0]["status"]["containerStatuses"][0]["state"]["terminated"]
     assert ended == {"finishedAt": "2026-03-08T07:00:00Z", "exitCode": 1}
     with pytest.raises(ValueError, match="unknown trait 'redy'"):
-        snapshot_manifests(["redy"])
+        snapshot_cases(["redy"])
 
 
 def test_a_snapshot_is_played_only_as_it_is_written():
@@ -94,3 +95,15 @@ def test_a_snapshot_is_valid_and_holds(name):
 def test_a_seed_exposes_a_fault(invariant, seed, function, old, new):
     with apply_edits([SourceEdit(*f"wavetank.model.{function}".rsplit(".", 1), old, new)]):
         assert invariant in violated(seed)
+
+
+def test_a_counterexample_keeps_only_the_case_that_fails():
+    fault = SourceEdit(
+        "wavetank.model.controllers.deletion_ranking", "deletion_key", "-candidate.restarts,", ""
+    )
+    with apply_edits([fault]):
+        run = shrink_scenario(
+            ScenarioSearch(CHECKER, Random(0)).play(SEEDS["apps/replica_set_states"])
+        )
+    assert run.findings
+    assert [each.kind for each in run.config.running] == ["ReplicaSet", "Pod", "Pod"]

@@ -13,6 +13,7 @@ The recipe's ``manifests`` is a JSON object with these keys, all optional:
   other fields of their classes, and ``only: first`` or ``only: last`` of the matching objects.
 - ``snapshot``: in place of nodes and objects, the lines of a snapshot (``snapshots.py``). Its words
   may also stand for an operation's manifest or, as ``to``, for the body of a patch.
+- ``cases``: the indexes of the snapshot's cases that remain after shrinking.
 
 Lists of manifests may be nested. A manifest may be written ``{KIND NAME: [PART, ...]}``. The parts
 are merged, and hold fields of the spec, ``status``, ``labels``, ``finalizers`` or ``namespace``.
@@ -35,7 +36,7 @@ from wavetank.generation.draft import (
     to_object,
 )
 from wavetank.generation.edits import Edit, object_name
-from wavetank.generation.snapshots import BEGINS, snapshot_manifests, snapshot_patch
+from wavetank.generation.snapshots import BEGINS, snapshot_cases, snapshot_patch
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.config import KubeConfig
@@ -66,7 +67,9 @@ def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
     operations = draft.later, draft.settings["patches"], draft.settings["deletions"]
     draft.settings["wishes"] = sum(map(len, operations)) + MAX_USER_OPERATIONS
     if "snapshot" in data:
-        running = tuple(as_stored(to_object(e)) for e in snapshot_manifests(data.pop("snapshot")))
+        cases = snapshot_cases(data.pop("snapshot"))
+        kept = data.pop("cases", range(len(cases)))
+        running = tuple(as_stored(to_object(each)) for at in kept for each in cases[at])
         draft.settings |= {"running": running, "begins": BEGINS}
         draft.settings["wishes"] += len(running)
         draft.faults |= dict.fromkeys(("refuse write", "lose answer"), _SNAPSHOT_FAILURES)
@@ -114,7 +117,7 @@ def _edit(draft: Draft, operations: Any) -> Edit:
     make: list[Action] = []
     revert: list[Action] = []
     for given in operations if isinstance(operations, list) else [operations]:
-        each = snapshot_manifests([given])[0] if isinstance(given, str) else given
+        each = snapshot_cases([given])[0][0] if isinstance(given, str) else given
         if "patch" in each or "delete" in each:
             make.append(_patch_or_deletion(draft, each))
             continue

@@ -22,7 +22,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from functools import cache
-from itertools import count, islice
+from itertools import chain, count, islice
 from pathlib import Path
 from random import Random
 from string import Template
@@ -45,9 +45,9 @@ _LITERAL = re.compile(r"-?\d+|true|false|null")
 _MERGE_KEYS = {"conditions": "type", "containers": "name", "containerStatuses": "name"}
 
 
-def snapshot_manifests(lines: Iterable[Any]) -> list[Manifest]:
-    """Return the manifests of a snapshot. Raises ``ValueError`` for an unknown trait."""
-    return list(_manifests(lines, None, "", count(1)))
+def snapshot_cases(lines: Iterable[Any]) -> list[list[Manifest]]:
+    """Return each topmost object and its dependents. Raises ``ValueError`` for an unknown trait."""
+    return list(_cases(lines, None, "", count(1)))
 
 
 def snapshot_patch(words: str) -> dict[str, Any]:
@@ -58,9 +58,9 @@ def snapshot_patch(words: str) -> dict[str, Any]:
     return {"body": body}
 
 
-def _manifests(
+def _cases(
     lines: Iterable[Any], owner: Manifest | None, pod_words: str, numbers: Iterator[int]
-) -> Iterator[Manifest]:
+) -> Iterator[list[Manifest]]:
     for line in lines:
         ((text, dependents),) = line.items() if isinstance(line, dict) else ((line, ()),)
         copies, _, pattern = text.rpartition("*")
@@ -71,9 +71,7 @@ def _manifests(
             if "kind" not in _fragment(words.split()[0]):
                 words = f"pod {pod_words} {words}"
             data = _manifest(words, owner, number)
-            for_pods = data.pop("pods", "")
-            yield data
-            yield from _manifests(dependents, data, for_pods, numbers)
+            yield [data, *chain(*_cases(dependents, data, data.pop("pods", ""), numbers))]
 
 
 def _chosen(pattern: str, random: Random) -> str:

@@ -6,6 +6,7 @@ name pods and nodes that a simpler cluster does not have; a script adapts.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator
 from random import Random
 from typing import Any
@@ -13,6 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.generation.choices import Recipe
+from wavetank.generation.snapshots import snapshot_cases
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.runs.run import Run
@@ -63,11 +65,25 @@ def _failure(run: Run[ControlPlane]) -> tuple[str, str] | None:
 
 def simpler_scenarios(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
     """Yield each scenario with one command or choice less, and a name for that change."""
+    if scenario.is_snapshot:  # it suits no other script
+        yield from _with_fewer_cases(scenario)
+        return
     script = scenario.script
     for at in reversed(range(len(script))):
         yield evolve(scenario, script=script[:at] + script[at + 1 :]), "; ".join(script[: at + 1])
     for name, recipe in simpler_recipes(scenario.recipe):
         yield evolve(scenario, recipe=recipe), name
+
+
+def _with_fewer_cases(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
+    """Yield the snapshot without each half of its cases, then each quarter, and so on."""
+    data = json.loads(str(scenario.recipe["manifests"]))
+    cases = data.get("cases") or [*range(len(snapshot_cases(data["snapshot"])))]
+    size = len(cases)
+    while size := size // 2:
+        for at in range(0, len(cases), size):
+            text = json.dumps(data | {"cases": cases[:at] + cases[at + size :]})
+            yield evolve(scenario, recipe={"manifests": text}), str(cases[at : at + size])
 
 
 def simpler_recipes(recipe: Recipe) -> Iterator[tuple[str, Recipe]]:

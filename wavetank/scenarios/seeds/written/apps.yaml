@@ -71,6 +71,7 @@ stateful_set_combinations:
         - member=2 ready|ready=5|unready|ready+terminating|succeeded|absent |rev=0
 
 stateful_set_errors:
+  steps: 150
   settings: *stateful
   snapshot:
     - statefulset=2 name=a parallel with-claims
@@ -141,6 +142,7 @@ daemon_set_combinations:
         - ready|unready|absent at=n3 |rev=0
 
 daemon_set_errors:
+  steps: 110
   settings: *daemon
   snapshot:
     - node name=n1 pool=a
@@ -224,6 +226,7 @@ deployment_states:
     - deployment complete=4 progress=ReplicaSetUpdated progressDeadlineSeconds=2147483647: [new=4 available=2]
 
 deployment_errors:
+  steps: 260
   settings: *deployment
   snapshot:
     - deployment name=a progressDeadlineSeconds=30: [old=0 name=a-0, old=0 name=a-1, new=0 name=a-0c1 orphan of-predecessor, new=0 name=a-1c1 orphan of-predecessor]
@@ -257,6 +260,7 @@ replica_set_states:
     - deployment: [{replicaset: [ready=5, ready at=n2, 2*failed]}, {replicaset: [ready at=n2]}]
 
 replica_set_errors:
+  steps: 200
   settings: *replicas
   snapshot:
     - replicaset=3 name=a
@@ -289,6 +293,7 @@ forbidden_pods:
 
 # One request of a sync fails, so that no other failure requeues it.
 single_failures:
+  steps: 100
   settings: {controllers: [daemonset-controller, statefulset-controller]}
   snapshot:
     - node name=n1 pool=a
@@ -307,6 +312,7 @@ single_failures:
 
 # Only expectations protect the controllers from their stale caches.
 stale_caches:
+  steps: 150
   settings: {controllers: [replicaset-controller, job-controller, daemonset-controller], stale_controller_consistency: false}
   snapshot:
     - node name=n1 pool=a
@@ -325,6 +331,7 @@ stale_caches:
 
 # Each workload is replaced by another of its name, while its controller still expects a pod.
 recreated_owners:
+  steps: 150
   settings: {controllers: [replicaset-controller, job-controller, daemonset-controller], stale_controller_consistency: false}
   snapshot: [node name=n1 pool=a, replicaset name=a, job name=b, daemonset name=c]
   edits:

@@ -2,6 +2,7 @@
 .once: &once hold api-1; settle; stop
 
 job_states:
+  steps: 130
   settings: &job {controllers: [job-controller]}
   script: *once
   snapshot:
@@ -114,6 +115,7 @@ job_combinations:
         - ready|pending|failed|succeeded|absent index=1|index=2 ||terminating
 
 job_errors:
+  steps: 270
   settings: *job
   snapshot:
     - job name=a size=2
@@ -212,6 +214,7 @@ cron_job_states:
     - cronjob last-run=30: [run=a completed=10, run=b completed]
 
 cron_job_errors:
+  steps: 100
   settings: *cron
   snapshot:
     - cronjob name=a concurrencyPolicy=Replace runs=a runs=b failedJobsHistoryLimit=0: [run=a, run=c given-up]

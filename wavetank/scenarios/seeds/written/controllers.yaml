@@ -36,6 +36,7 @@ endpoint_states:
     - endpoints
 
 endpoint_events:
+  steps: 120
   settings: *endpoints
   snapshot:
     - node name=n1 zone=a
@@ -144,6 +145,7 @@ budgets:
   script: at *:Get:*; refuse_write; settle; edit evict; settle; jump 60; edit relax; fail_once refuse_write; edit delete; settle; stop
 
 node_lifecycle:
+  steps: 140
   settings: &nodes {controllers: [node-lifecycle-controller], flags: {large-cluster-size-threshold: 4}}
   snapshot:
     - node name=n1 zone=a no-execute foreign: [heartbeat]
@@ -259,6 +261,7 @@ binding:
     - volume class status.phase=Released reclaimed
 
 binding_errors:
+  steps: 170
   settings: *binder
   snapshot:
     - claim name=a class: [volume class reclaimed]
@@ -306,6 +309,7 @@ volume_protection:
   branches: ["1: break_watch Pod; edit replace"]
 
 garbage_collection:
+  steps: 230
   settings: {controllers: [config-garbage-collector]}
   snapshot:
     - map name=live: [map of-map=gone decorated, map orphan of-predecessor, map elsewhere]
