@@ -41,7 +41,10 @@ MAX_NAMED_ENVIRONMENTS = 3
 def prepare(environment: Environment) -> Manifests:
     """Return the input of ``check_manifests``. What an adapter rejects is listed in ``unread``."""
     manifests = environment.manifests()
-    is_dump = any(obj.metadata.uid for obj in manifests.objects)
+    exported = {obj.kind for obj in manifests.objects if obj.metadata.uid}
+    is_repository = environment.is_discovered or any(each.tool for each in environment.releases)
+    # Repositories keep single objects that were once exported from a cluster.
+    is_dump = {"Node", "Pod"} <= exported if is_repository else bool(exported)
     if not is_dump and (environment.is_discovered or releases_of(manifests).count > 1):
         manifests = evolve(manifests, extent=Extent.PARTIAL)
     while True:

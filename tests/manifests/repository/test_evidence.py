@@ -181,3 +181,23 @@ def test_a_plugin_may_add_a_secret_with_a_similar_name(kustomize):
         "web/b.yaml": "{apiVersion: viaduct.ai/v1, kind: ksops}",
     }
     assert not reported(objects, files)
+
+
+def test_one_exported_object_does_not_make_a_repository_a_dump():
+    objects = [workload(reading()), with_metadata(SETTINGS, uid="1", resourceVersion="1")]
+    assert verdicts({"web/a.yaml": objects}) == ["note missing-dependency"]
+
+
+@pytest.mark.parametrize(("tier", "is_read"), [("control-plane", False), ("node", True)])
+def test_a_static_pod_is_left_out(tier, is_read):
+    pod = obj("Pod", "etcd", spec={"containers": [container()]})
+    pod = with_metadata(pod, namespace="kube-system", labels={"tier": tier})
+    found = read(as_files({"a.yaml": [pod]}))
+    assert (bool(found.environments[0].documents), not found.unread) == (is_read, is_read)
+
+
+@pytest.mark.parametrize(("folder", "found"), [("web/config", ["missing-dependency"]), ("db", [])])
+def test_a_namesake_below_the_workload_was_meant(folder, found):
+    files = {f"{folder}/a.yaml": [with_metadata(SETTINGS, namespace="other")]}
+    unmanaged = [workload(reading(each), name=each) for each in "abc"]
+    assert reported([CONFIGURED, *unmanaged], DEPLOYED | files) == found

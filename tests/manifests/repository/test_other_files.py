@@ -152,3 +152,7 @@ def test_an_application_may_merge_a_fragment(is_merged, status):
 def test_values_for_a_test_need_not_be_valid(helm, name, status):
     files = {"c/templates/a.yaml": HEAD + "a{{ .Values.b }}", f"c/{name}-values.yaml": "b: _b"}
     assert statuses(CHART | files) == status
+
+
+def test_a_java_build_completes_its_fragments():
+    assert statuses({"src/main/kubernetes/a.yml": HEAD + "a\ndata: {b: true}"}) == "failed"

@@ -106,13 +106,21 @@ def _with_objects_to_check(space: Workspace, release: Release) -> Release:
     for each in release.documents:
         if is_deployer(each):
             continue
-        is_patch = release.owner and each.kind == "Node" and not each.get("status", {})
-        if is_patch or space.excludes_title(each.title) or space.excludes(each.place.file):
-            why = (
-                "it only labels or taints a node of unknown size" if is_patch else "it is excluded"
-            )
+        if why := _why_left_out(space, release, each):
             found = Unread(each.title, why, each.place, "", each.namespace, True)
             unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
         else:
             kept.append(each)
     return evolve(release, documents=tuple(kept), unread=tuple(unread))
+
+
+def _why_left_out(space: Workspace, release: Release, document: Document) -> str:
+    if space.excludes_title(document.title) or space.excludes(document.place.file):
+        return "it is excluded"
+    if release.owner and document.kind == "Node" and not document.get("status", {}):
+        return "it only labels or taints a node of unknown size"
+    is_system_pod = document.key[:2] == ("Pod", "kube-system")
+    is_static = is_system_pod and document.pod_labels.get("tier") == "control-plane"
+    if is_static and not (release.is_literal or document.get("spec.nodeName")):
+        return "it is a static pod of the control plane"
+    return ""

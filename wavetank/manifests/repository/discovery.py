@@ -58,6 +58,8 @@ _TEST_DATA = re.compile(
 )
 _VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
 _PATCH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
+_JAVA_FRAGMENTS = re.compile(r"(^|/)src/main/(kubernetes|jkube|fabric8)$")
+"""Where Quarkus and JKube find the fragments that they merge into generated manifests."""
 _VALUES = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
 _OTHER_TOOL = re.compile(r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$")
 _SETTINGS = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
@@ -444,6 +446,7 @@ class _Survey:
         groups = separate_alternatives([each for each in parts if each not in common])
         is_aside = self._is_aside(folder) or _is_below(folder, self.charts)
         is_patch = _is_below(folder, self.kustomizations) or any(map(_PATCH.search, files))
+        is_patch |= bool(_JAVA_FRAGMENTS.search(folder))
         roots = []
         for group in groups or ([[]] if parts else []):
             path = group[0].path if group else folder
