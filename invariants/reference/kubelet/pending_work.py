@@ -12,6 +12,7 @@ from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import (
+    MIN_GRACE_AFTER_HOOK,
     MIRROR_ANNOTATION,
     grace_period,
     is_static,
@@ -139,7 +140,10 @@ def _find_termination_errors(pod: Pod, sandbox: Sandbox, next_sync: int | None) 
         return
     running = [run for run in sandbox.containers if run.state == "running"]
     for run in [each for each in running if each.stage != "sidecar"] or running[-1:]:
-        if run.ends_at is None:
+        if (
+            run.ends_at is None
+            or run.ends_at > since + grace_period(pod) + 2 * MIN_GRACE_AFTER_HOOK
+        ):
             yield f"the pod is terminating and container {run.name} is not being stopped"
 
 

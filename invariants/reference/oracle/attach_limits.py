@@ -39,11 +39,11 @@ def _disks(storage: StorageObjects, pod: Any) -> Iterator[tuple[str, str]]:
 
 
 def find_exceeded_limit(
-    storage: StorageObjects, csi_node: Any, pod: Pod, neighbours: Iterable[Pod]
+    storage: StorageObjects, csi_node: Any, pods: Iterable[Pod], neighbours: Iterable[Pod]
 ) -> str | None:
-    """Return a message if the pod adds a disk beyond one of the limits in ``csi_node``."""
+    """Return a message if the pods add a disk beyond one of the limits in ``csi_node``."""
     attached = {disk for each in neighbours for disk in _disks(storage, each)}
-    new = set(_disks(storage, pod)) - attached
+    new = {disk for each in pods for disk in _disks(storage, each)} - attached
     for each in csi_node.rest.get("spec", {}).get("drivers") or ():
         limit = (each.get("allocatable") or {}).get("count")
         disks = {disk for disk in attached | new if disk[0] == each["name"]}

@@ -176,7 +176,7 @@ class Attempt:
             ) or find_volume_conflict(self.storage, self.pod, node, pods)
             if not why and self.storage and (csi_node := self.csi_nodes.get(name)):
                 neighbours = (each for each, on in pods if on == name)
-                why = find_exceeded_limit(self.storage, csi_node, self.pod, neighbours)
+                why = find_exceeded_limit(self.storage, csi_node, [self.pod], neighbours)
             if why is not None:
                 return f"{why}, counting the nominated pods" if has_nominees else why
         return None

@@ -10,6 +10,7 @@ from collections.abc import Generator
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
+from wavetank.invariants.kube.oracle.pods import pod_requests
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling, scheduler_names
 from wavetank.invariants.reference.oracle.node_scores import weighted_scores
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
@@ -92,18 +93,25 @@ def scheduler_filters_and_scores_every_node(
     """Every node gets the right filter verdict and score, whether or not it is chosen.
 
     This is checked in small clusters. Scores are compared for the default plugins of the current
-    release, relative to each other.
+    release, relative to each other. ``scheduler_cycle_assumes_or_requeues_pod`` judges a cycle that
+    rejects all nodes.
     """
     pod = seen.view.get(Pod, seen.pod)
-    if pod is None or not 1 < len(seen.view.cache(Node)) <= MAX_CHECKED_NODES:
+    if pod is None or len(seen.view.cache(Node)) > MAX_CHECKED_NODES:
         return
     attempt = shared_attempt(seen.view, seen.memory, pod)
     if unknown := {*seen.scores, *seen.rejections} - attempt.nodes.keys():
         yield f"{seen.sentence()}, including node {min(unknown)}, which is not in its cache"
         return
-    for name in filter(attempt.surely_fits, seen.rejections):
+    for name in filter(attempt.surely_fits, seen.rejections if seen.scores else ()):
         reasons = ", ".join(seen.rejections[name].reasons)
         yield f"{seen.sentence()}, and rejects node {name} ({reasons}), although the pod fits there"
+    is_standard = attempt.has_default_filters and attempt.setting("release") != "1.20"
+    for name, refusal in seen.rejections.items() if is_standard and not seen.memory.plugins else ():
+        if _is_unresolvable(pod, attempt.nodes[name], refusal.reasons[0]) is (
+            not refusal.unresolvable
+        ):
+            yield f"{seen.sentence()}, and misjudges whether preemption could help on node {name}"
     for name in sorted(seen.scores, key=lambda e: -seen.scores[e])[1:]:  # the first gets the pod
         if why := attempt.find_conflict(name) or attempt.device_conflict(name):
             yield f"{seen.sentence()}, and accepts node {name}, which fails a filter: {why}"
@@ -114,3 +122,20 @@ def scheduler_filters_and_scores_every_node(
     errors = [score - totals[name] for name, score in seen.scores.items()]
     if max(errors) - min(errors) > ROUNDING_TOLERANCE + 1:
         yield f"{seen.sentence()}, and scores them {dict(seen.scores)}; expected {totals}"
+
+
+def _is_unresolvable(pod: Pod, node: Node, reason: str) -> bool | None:
+    """Return whether a rejection would remain on an empty node, or None if that is unknown."""
+    if reason.startswith(("Insufficient", "Too many pods")):
+        room = node.status.allocatable
+        return any(n > room.get(name, 0) for name, n in pod_requests(pod).items() if name != "pods")
+    if reason.endswith(
+        ("ports", "anti-affinity rules", "constraints", "disk", "count", "another pod")
+    ):
+        return False
+    return (
+        reason.endswith(
+            ("taint(s)", "unschedulable", "selector", "required label)", "zone", "node affinity")
+        )
+        or None
+    )

@@ -20,6 +20,7 @@ from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler
 from wavetank.invariants.kube.oracle.volumes import unbound_claims
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_limit
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
 from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
 from wavetank.invariants.reference.oracle.state import processes
@@ -85,10 +86,14 @@ def preemption_victims_are_sufficient_and_minimal(
     why = attempt.find_conflict(seen.node, left)
     if why is not None:
         yield f"{seen.sentence()}, but the preemptor still does not fit without the victims: {why}"
+    # A node over its attach limit admits only disks that it has, so sparing a pod can make room.
+    storage, csi_node = attempt.storage, attempt.csi_nodes.get(seen.node)
+    neighbours = [each for each, on in attempt.placed if on == seen.node]
+    is_over_limit = storage and csi_node and find_exceeded_limit(storage, csi_node, neighbours, ())
     for victim in victims:
         if victim[1] != seen.node:
             yield f"{seen.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
-        elif attempt.surely_fits(seen.node, [*left, victim]):
+        elif not is_over_limit and attempt.surely_fits(seen.node, [*left, victim]):
             yield (
                 f"{seen.sentence()}, although the preemptor would fit without evicting pod "
                 f"{key_of(victim[0])}"

@@ -266,19 +266,36 @@ def scheduler_does_not_requeue_on_status_updates(
 ) -> Iterator[str]:
     """A heartbeat or a change of conditions does not requeue a pod that a default plugin rejected.
 
-    Otherwise the scheduler's own status writes would retry the pod forever.
+    Otherwise the scheduler's own status writes would retry the pod forever. Nor does a change of
+    something that the plugin does not read, such as another pending pod.
     """
     seen = observed[0]
     was, now = (each.processes[seen.process] for each in (before, after))
     if was.queue is now.queue or not is_scheduler(seen.process) or now.memory.plugins:
         return
-    if not all(_changes_nothing(event) for each in observed for event in each.events):
-        return
+    events = [event for each in observed for event in each.events if not _changes_nothing(event)]
     for key in now.queue[len(was.queue) :]:
         failed = now.memory.failed.get(key)
         is_rejected = failed and not failed.is_error and key not in now.memory.assumed
-        if is_rejected and failed.plugins:
+        if not is_rejected or not failed.plugins:
+            continue
+        if not events:
             yield f"{seen.sentence()}, and requeues pod {key}, although only a status has changed"
+        elif not any(e.key == key or _may_concern(e, failed.plugins, was.memory) for e in events):
+            yield f"{seen.sentence()}, and requeues pod {key}, which that event cannot help"
+
+
+def _may_concern(event: WatchEvent, plugins: tuple[str, ...], memory: Any) -> bool:
+    """Return whether the event changes anything that one of these plugins reads."""
+    was, now = event.old or event.obj, event.obj
+    if event.kind == Node.kind:
+        old, new = ((e.metadata.labels, e.spec, e.status.allocatable) for e in (was, now))
+        return event.type != "MODIFIED" or old != new
+    if {"NodeUnschedulable", "TaintToleration", "NodeAffinity"}.issuperset(plugins):
+        return False
+    if event.kind != Pod.kind or event.key in memory.assumed:
+        return True
+    return bool(was.spec.node_name or now.spec.node_name or was.status.nominated_node_name)
 
 
 def _backoff_bounds(memory: Any) -> tuple[int, int]:

@@ -4,7 +4,7 @@
     controllers: [cordon-taint-controller]
     missing_images: [missing]
     behaviours:
-      steady: {ends_after: 9000, stops_in: 4}
+      steady: {ends_after: 9000, stops_in: 4, hook_takes: 3}
       stubborn: {ends_after: 9000, stops_in: null}
       slow: {ends_after: 9000, opens_after: 15, stops_in: 4}
       deaf: {ends_after: 9000, opens_after: 8000, stops_in: 4}
@@ -15,7 +15,7 @@
       done-later: {ends_after: 15, stops_in: 4}
       fails: {ends_after: 5, exit_code: 2}
       fails-later: {ends_after: 15, exit_code: 2}
-      fails-rarely: {ends_after: 605, exit_code: 2}
+      fails-rarely: {ends_after: 620, exit_code: 2}
       fat: {ends_after: 9000, memory: 1100000000, stops_in: 25}
       writer: {ends_after: 9000, disk: 500000000}
   - &pod {nodeName: n1, finalizers: [example.com/hold], terminationGracePeriodSeconds: 18, app: {image: steady}}
@@ -90,7 +90,8 @@ probe settings:
   <<: *phases
   objects:
     - Pod timeout: [*pod, *on-failure, {app: {image: lags, livenessProbe: {exec: {command: [x]}, failureThreshold: 2}, readinessProbe: {grpc: {port: 80}, timeoutSeconds: 3, initialDelaySeconds: 3, periodSeconds: 4}}}]
-    - Pod named: [*pod, {app: {image: lags, ports: [{name: web, containerPort: 80}], readinessProbe: {tcpSocket: {port: web}}, livenessProbe: {<<: *probe, tcpSocket: {port: none}}}}]
+    - Pod named: [*pod, {app: {image: lags, ports: [{name: web, containerPort: 80}], readinessProbe: {tcpSocket: {port: web}}, livenessProbe: {httpGet: {port: none}, failureThreshold: 1}}}]
+    - Pod closed: [*pod, {app: {image: lags, readinessProbe: {tcpSocket: {port: 81}}}, containers: [{name: unknown, image: lags, startupProbe: {tcpSocket: {port: none}}}, {name: http, image: lags, readinessProbe: {httpGet: {port: 81}, timeoutSeconds: 3}}]}]
     - Pod never: [*pod, *never, {app: {image: hangs, livenessProbe: {<<: *probe, terminationGracePeriodSeconds: 2}}}]
     - Pod sidecar: [*pod, *never, {initContainers: [{<<: *sidecar, image: hangs, readinessProbe: *probe, livenessProbe: {<<: *probe, terminationGracePeriodSeconds: 2}}]}]
     - Pod startup: [*pod, {app: {image: deaf, startupProbe: {<<: *probe, initialDelaySeconds: 8, terminationGracePeriodSeconds: 2}}}]
@@ -106,6 +107,10 @@ unscripted containers:
   branches:
     - crash kubelet-n1; settle; lose_readiness default/a; lose_readiness default/b; settle; crash kubelet-n1; settle; stop
     - container_crashes default/a; container_crashes default/b; cut_node n1; reconcile kubelet-n1; reconcile kubelet-n1; crash kubelet-n1; release node:n1; settle; stop
+    - crash kubelet-n1; container_crashes default/a; lose_readiness default/b; settle; stop
+    - container_crashes default/a; settle; release become_ready; crash kubelet-n1; become_ready default/a; settle; stop
+    - hold kubelet-n1/*; container_crashes default/a; settle; crash kubelet-n1; release kubelet-n1/*; settle; stop
+    - "1: settle; hold kubelet-n1/*; edit condition; lose_readiness default/a; settle; release; settle; stop"
     - edit image; container_crashes default/a; settle; stop
     - edit delete; at kubelet:UpdateStatus:Pod; refuse_write; settle; wait 2; stop
     - edit delete; at kubelet:Delete:Pod; refuse_write; settle; wait 2; stop
@@ -114,9 +119,39 @@ unscripted containers:
 
 back-off:
   <<: *phases
-  objects: [Pod a: [*plain, {app: {image: done}}], Pod b: [*plain, {app: {image: fails-rarely}}]]
-  script: hold cordon*; settle; wait 2; jump 60; jump 60; jump 310; jump 310; jump 310; wait 1; jump 310; wait 1; stop
+  objects: [Pod a: [*plain, {app: {image: done}}]]
+  script: hold cordon*; settle; wait 2; jump 60; jump 60; jump 310; wait 1; jump 310; wait 1; jump 310; wait 1; stop
   branches: ["3: edit image; settle; crash_node n1; release node:n1; wait 1; stop", "3: edit delete; wait 1; stop"]
+
+back-off reset:
+  <<: *phases
+  objects: [Pod a: [*plain, {app: {image: fails-rarely}, initContainers: [{<<: *sidecar, image: fails-rarely}]}]]
+  script: hold cordon*; settle; container_crashes default/a; settle; jump 310; jump 310; container_crashes default/a; settle; stop
+  branches: []
+
+grace periods:
+  <<: *phases
+  objects:
+    - Pod long-hook: [*pod, {app: {lifecycle: {preStop: {exec: {command: [sh, -c, sleep 40]}}}}, initContainers: [*sidecar]}]
+    - Pod none: [*pod, {terminationGracePeriodSeconds: 0, app: {lifecycle: *pre-stop}}]
+    - Pod ordered: [*pod, {terminationGracePeriodSeconds: 40, containers: [{name: late, image: hangs-later, livenessProbe: *probe}], initContainers: [*sidecar, {<<: *sidecar, name: log, lifecycle: {preStop: {httpGet: {port: 80}}}}]}]
+    - Pod overdue: [*pod, *never, {activeDeadlineSeconds: 10, app: {image: done-later}, readinessGates: [{conditionType: example.com/gate}]}]
+    - Pod unscripted: [*plain, {app: {lifecycle: *pre-stop}}]
+  script: hold cordon*; hold stop_container; settle; edit delete; settle; wait 4; stop
+  branches:
+    - "3: wait 1; edit condition; edit delete; settle; wait 1; stop"
+    - "3: edit deadline; pass_time 10; fail_once refuse_write; jump 60; stop"
+    - "5: edit shorter; settle; timer 2; stop"
+    - "5: crash_node n1; release node:n1; fail_once refuse_write; wait 1; stop"
+
+stale list after a restart:
+  <<: *phases
+  settings: {<<: *settings, api_servers: 2}
+  objects: [Pod a: [*pod, {app: {image: stubborn}}], Pod b: [*pod, {activeDeadlineSeconds: 900, app: {image: stubborn}}]]
+  script: hold cordon*; settle; wait 1; hold api-2; stop
+  branches:
+    - edit delete; settle; reconnect kubelet-n1 api-2; crash kubelet-n1; settle; wait 2; stop
+    - edit deadline; settle; reconnect kubelet-n1 api-2; crash kubelet-n1; settle; wait 2; stop
 
 admission:
   nodes: [Node n1: [{labels: {disk: ssd}, taints: [{key: a, effect: NoSchedule}], status: {allocatable: {example.com/gpu: "1"}}}]]
@@ -132,6 +167,9 @@ admission:
     newcomer: {Pod a: [*plain, {app: {resources: *one}}]}
     too large: {Pod a: [*plain, {app: {resources: {requests: {cpu: "2"}}}}]}
     relabel: {patch: Node n1, body: {metadata: {labels: {disk: hdd}}}}
+    restore: {patch: Node n1, body: {metadata: {labels: {disk: ssd}}}}
+    unready: {patch: Node n1, subresource: status, body: {status: {conditions: [{type: Ready, status: Unknown}, {type: NetworkUnavailable, status: "False"}]}}}
+    no node: [{delete: Node n1}, {delete: Lease kube-node-lease/n1}]
     selecting: {Pod a: [*plain, {nodeSelector: {disk: hdd}}]}
   script: hold cordon*; edit condition; settle; wait 1; stop
   branches:
@@ -140,6 +178,12 @@ admission:
     - edit delete; settle; edit too large; settle; wait 1; stop
     - edit relabel; crash kubelet-n1; settle; wait 1; stop
     - hold kubelet-n1/Node*; edit relabel; edit selecting; settle; stop
+    - edit relabel; crash kubelet-n1; at kubelet:Get:Node; edit restore; settle; wait 1; stop
+    - edit relabel; crash kubelet-n1; at kubelet:UpdateStatus:Pod; edit delete; settle; stop
+    - edit selecting; fail_once refuse_write; wait 1; stop
+    - edit too large; at kubelet:UpdateStatus:Pod; edit delete; settle; stop
+    - edit unready; settle; wait 1
+    - edit no node; crash kubelet-n1; settle; wait 1
     - edit selecting; at kubelet:UpdateStatus:Pod; refuse_write; edit relabel; settle; wait 1; stop
 
 resizes:
@@ -205,7 +249,7 @@ static pods:
   edits: *edits
   script: hold cordon*; settle; wait 2; stop
   branches:
-    - "1: at kubelet:Create:Pod; refuse_write; wait 1; stop"
+    - "1: fail_once refuse_write; wait 1"
     - "2: edit force; wait 2; stop"
     - edit delete; wait 1
     - edit deadline; wait 1; stop
@@ -217,7 +261,7 @@ configuration:
   settings: *settings
   objects:
     - &config {kind: ConfigMap, metadata: {name: c}, data: {k: ""}, binaryData: {bin: AA==}}
-    - Pod files: [*plain, &mounts {app: {image: fails, volumeMounts: [{name: v, mountPath: /v}]}}, {volumes: [{name: unused, secret: {secretName: none}}, {name: v, projected: {sources: [{secret: {name: s, optional: true}}, {configMap: {name: c, items: [{key: bin, path: b}]}}]}}]}]
+    - Pod files: [*plain, &mounts {app: {image: fails, volumeMounts: [{name: v, mountPath: /v}]}}, {volumes: [{name: unused, secret: {secretName: none}}, {name: v, projected: {sources: [{configMap: {name: kube-root-ca.crt}}, {secret: {name: s, optional: true}}, {configMap: {name: c, items: [{key: bin, path: b}]}}]}}]}]
     - Pod init: [*plain, {initContainers: [{<<: *sidecar, volumeMounts: [{name: v, mountPath: /v}]}], volumes: [{name: v, secret: {secretName: s}}]}]
     - Pod env:
         - *plain
@@ -228,11 +272,16 @@ configuration:
             - {name: root, image: steady, securityContext: {runAsUser: 0}}
             - {name: secret, image: "hub:5000/a__b:V1", envFrom: [{secretRef: {name: s}}], securityContext: {runAsUser: 0, runAsNonRoot: false}}
   edits:
+    <<: *edits
     update: [{<<: *config, data: {k: new}}, {kind: Secret, metadata: {name: s}, immutable: true}]
     remove: {delete: ConfigMap c}
   script: hold cordon*; settle; stop
   branches:
     - edit update; wait 1; stop
+    - "1: edit update; fail_once refuse_write; wait 1; stop"
+    - "1: at kubelet:Get:ConfigMap; delay; edit force; settle; wait 1; release; settle; stop"
+    - edit update; wait 1; pass_time 10; at kubelet:Get:ConfigMap; container_crashes default/env; settle; stop
+    - edit delete; settle; wait 1; stop
     - edit remove; crash kubelet-n1; wait 1; stop
 
 claims:
@@ -248,5 +297,7 @@ claims:
   edits: {<<: *edits, claim: {delete: PersistentVolumeClaim c}}
   script: settle; wait 1; hold persistent*; stop
   branches:
+    - crash_node n1; release node:n1; fail_once refuse_write; wait 1; stop
+    - delete_pod default/a True; crash kubelet-n1; wait 1; stop
     - edit claim; crash_node n1; release node:n1; settle; wait 1; stop
     - edit delete; settle; crash kubelet-n1; wait 1; jump 60

@@ -53,7 +53,7 @@
   - &low {priorityClassName: low}
   - &mid {priorityClassName: mid}
   - &high {priorityClassName: high}
-  - &reporting {schedulers: [{reports_failures: true}]}
+  - &reporting {schedulers: [{reports_failures: true, pod_initial_backoff_seconds: 2, pod_max_backoff_seconds: 5}]}
   - &holder
     labels: {app: web}
     app: {resources: *r-two, ports: [*p80]}
@@ -104,6 +104,7 @@ blocked by a bound pod:
     pending friend: {Pod friend: [*db]}
     own labels: [{patch: Pod s*, body: {metadata: {labels: {app: x}}}}, {patch: Pod near, body: {metadata: *db}}]
     own size: {patch: Pod cpu, subresource: resize, type: strategic, body: {spec: {containers: [{name: app, resources: {requests: {cpu: "0", memory: 1Mi}}}]}}}
+    irrelevant: [{patch: Node n1, body: {metadata: {annotations: {a: b}}}}, {delete: Pod named}, {patch: Pod a, subresource: status, body: {status: {message: m}}}]
     ssd: {patch: Node n1, body: {metadata: *ssd}}
     no zone: {patch: Node n1, body: {metadata: {labels: {*zone : null}}}}
     more cpu: {patch: Node n1, subresource: status, body: {status: {allocatable: {cpu: "3"}}}}
@@ -121,6 +122,7 @@ blocked by a bound pod:
     - *relisted
     - *replaced
     - delete_pod default/a False; edit own labels; settle; stop
+    - edit irrelevant; settle; stop
     - edit befriended; settle; stop
     - edit friend; settle; stop
     - edit pending friend; settle; stop
@@ -146,6 +148,8 @@ blocked by an assumed pod:
     - edit failed; settle; stop
     - *relisted
     - *replaced
+    - edit replaced; settle; send scheduler; settle; stop
+    - remove_node n1; settle; refuse_write scheduler; settle; stop
     - refuse_write scheduler; settle; stop
     - lose_answer scheduler; settle; stop
     - edit relabelled; settle; send scheduler; settle; stop
@@ -186,12 +190,13 @@ blocked by the node:
     softened: {patch: Node n1, body: {spec: {taints: [{key: team, value: x, effect: PreferNoSchedule}]}}}
     room: {patch: Node n1, subresource: status, body: {status: {allocatable: {pods: "9"}}}}
     tolerate: {patch: Pod p-*, type: json, body: [{op: add, path: /spec/tolerations/-, value: {operator: Exists}}]}
+    touched: {patch: Pod p-count, body: {metadata: *web}}
     one gate: {patch: Pod gated, body: {spec: {schedulingGates: [{name: b}]}}}
     no gate: {patch: Pod gated, body: {spec: {schedulingGates: null}}}
   script: hold kubelet-n1; hold kubelet-*/*; settle; edit room; settle; stop
   branches:
     - "3: edit gone; settle; stop"
-    - "3: edit gone; at scheduler:Bind:*; refuse_write; settle; pass_time 10; at scheduler:Bind:*; refuse_write; settle; stop"
+    - "3: edit gone; at scheduler:Bind:*; refuse_write; settle; edit touched; settle; pass_time 10; at scheduler:Bind:*; refuse_write; settle; stop"
     - uncordon n1; settle; edit softened; settle; stop
     - edit untainted; settle; uncordon n1; settle; stop
     - edit tolerate; settle; stop
@@ -262,6 +267,7 @@ filters and scores:
     - Pod port-udp: [{app: {ports: [{<<: *p80, protocol: UDP}]}, tolerations: [{key: team, value: z}]}]
     - Pod port-wild: [*tolerant, {app: {ports: [{<<: *p80, hostIP: 0.0.0.0}]}}]
     - Pod reader: [{volumes: [{name: i, iscsi: {<<: *lun, readOnly: true}}], tolerations: [{key: team, operator: Exists, effect: NoSchedule}]}]
+    - Pod writer: [*iscsi]
     - Pod terms:
         - tolerations: [{key: team, value: x}]
           affinity:
@@ -315,11 +321,12 @@ profiles:
               preferred: [{weight: 1, preference: {match_expressions: [{key: rank, operator: Exists}]}}]
   objects:
     - Service web: [{selector: {app: web}, ports: [{port: 80}]}]
+    - Service far: [{namespace: kube-system, selector: {v: "1"}, ports: [{port: 80}]}]
     - Service db: [{selector: {tier: db}, ports: [{port: 80}]}]
     - Pod a: [*n1, *web, *one]
     - Pod b: [*n3, *web, *half]
     - Pod c: [*n2, *two]
-    - Pod default: [*web, *tolerant]
+    - Pod default: [*web, *tolerant, {labels: {v: "1"}}]
     - Pod most: [{schedulerName: most}]
     - Pod most-gpu: [*gpu, *half, {schedulerName: most}]
     - Pod shaped: [*tolerant, {schedulerName: shaped}]
@@ -331,8 +338,8 @@ devices:
   objects:
     - *gpu-class
     - ResourceSlice a: [*slice, *n1, *second-device, {devices: [{name: d2, attributes: {index: {int: 0}}}]}]
-    - ResourceSlice b-new: [*slice, *n2, {pool: {name: b, generation: 2}}]
-    - ResourceSlice b-old: [*slice, *n2, *second-device, {pool: {name: b}}]
+    - ResourceSlice b-2: [*slice, *n2, {pool: {name: b, generation: 2}}]
+    - ResourceSlice b-1: [*slice, *n2, *second-device, {pool: {name: b}}]
     - ResourceSlice nic: [*slice, {driver: nic.io, pool: {name: b}, nodeSelector: *on-ssd}]
     - ResourceClaimTemplate one: [{spec: *a-gpu}]
     - ResourceClaim shared: [*a-gpu]
@@ -350,13 +357,15 @@ devices:
     - Pod later: [{resourceClaims: [{name: c, resourceClaimName: later}]}]
     - Pod nic: [&nic {nodeSelector: {*host : n3}, resourceClaims: [{name: c, resourceClaimName: nic}]}]
     - Pod nic-too: [{<<: *nic, nodeSelector: null}]
+    - Pod nic-own: [{resourceClaims: [{name: c, resourceClaimTemplateName: nic}]}]
+    - ResourceClaimTemplate nic: [{spec: {devices: {requests: [{name: r, exactly: {deviceClassName: nic}}]}}}]
     - Pod twice: [*device, {resourceClaims: [{name: d, resourceClaimTemplateName: one}]}]
   edits:
     class: {DeviceClass nic: [{selectors: [{cel: {expression: 'device.driver == "nic.io"'}}]}]}
     claim: {ResourceClaim later: [{devices: {}}]}
     ssd: {patch: Node n3, body: {metadata: *ssd}}
     freed: {delete: Pod first, grace: 0}
-    no slices: {delete: ResourceSlice b-new}
+    no slices: {delete: ResourceSlice b-2}
   script: hold kubelet-*; settle; stop
   branches:
     - edit class; settle; edit ssd; settle; stop
@@ -378,7 +387,7 @@ volumes:
     - PersistentVolume zoned: [*volume, *nfs, {labels: {failure-domain.beta.kubernetes.io/zone: b__c}}]
     - PersistentVolumeClaim solo: [{<<: *claim, accessModes: [ReadWriteOncePod], volumeName: solo}]
     - PersistentVolumeClaim ssd: [*claim, {volumeName: ssd}]
-    - PersistentVolumeClaim zoned: [*claim, {volumeName: zoned}]
+    - PersistentVolumeClaim zoned: [*claim, {volumeName: zoned, finalizers: [example.com/hold]}]
     - PersistentVolumeClaim local: [*claim]
     - PersistentVolumeClaim named: [*claim, {volumeName: named}]
     - PersistentVolumeClaim zonal: [*claim, {storageClassName: zonal}]
@@ -386,6 +395,7 @@ volumes:
     - PersistentVolumeClaim inline-v: [*claim, {storageClassName: late}]
     - Pod a: [*n1, &solo {volumes: [{name: v, persistentVolumeClaim: {claimName: solo}}]}]
     - Pod solo: [*solo]
+    - Pod b: [*n1, *ebs-b]
     - Pod same-disk: [*ebs-a]
     - Pod ssd: [{volumes: [{name: t, emptyDir: {}}, {name: v, persistentVolumeClaim: {claimName: ssd}}]}]
     - Pod zoned: [{volumes: [{name: t, emptyDir: {}}, {name: v, persistentVolumeClaim: {claimName: zoned}}]}]
@@ -396,7 +406,8 @@ volumes:
     - Pod missing: [{volumes: [{name: v, persistentVolumeClaim: {claimName: missing}}]}]
     - Pod inline: [{volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: *claim}}}]}]
   edits:
-    gone: {delete: Pod a, grace: 0}
+    gone: [{delete: Pod b, grace: 0}, {delete: Pod same-disk, grace: 0}, {delete: Pod a, grace: 0}]
+    lost: [{delete: PersistentVolume ssd}, {delete: PersistentVolumeClaim zoned}]
     untainted: *untainted
     labels: {patch: Node n1, body: {metadata: {labels: {disk: ssd, *zone : c}}}}
     volume: {PersistentVolume named: [*volume, *nfs, {claimRef: {namespace: default, name: named}}]}
@@ -411,6 +422,7 @@ volumes:
     - edit gone; settle; stop
     - edit labels; settle; stop
     - edit any volume; release persistent*; settle; stop
+    - edit lost; settle; edit labels; settle; stop
     - edit unzoned; settle; stop
     - edit anywhere; settle; stop
     - edit class; settle; edit claim; settle; stop
@@ -435,12 +447,24 @@ waiting for volumes:
     gone: {delete: Pod a}
     returned: {patch: PersistentVolumeClaim late, body: {metadata: {annotations: null}}}
     no claim: {delete: PersistentVolumeClaim late}
+    rivals:
+      - PersistentVolumeClaim c: [*claim]
+      - PersistentVolumeClaim d: [*claim]
+      - Pod both: [&c {volumes: [{name: c, persistentVolumeClaim: {claimName: c}}]}, &d {volumes: [{name: d, persistentVolumeClaim: {claimName: d}}]}]
+      - Pod c: [*c]
+      - Pod d: [*d]
+      - Pod e: [{volumes: [{name: v, persistentVolumeClaim: {claimName: late}}]}]
+    replaced: [{patch: Pod a, body: {metadata: {finalizers: null}}}, {delete: Pod a}, Pod a: [*one]]
     no volume: {delete: PersistentVolume small}
     preemptor: {Pod preemptor: [*high, *one]}
   script: hold kubelet-n1; hold attach*; hold scheduler; settle; release scheduler; hold persistent*; settle; stop
   branches:
     - "6: at scheduler:Update:Pers* 2; refuse_write; settle; stop"
     - edit gone; settle; stop
+    - "6: hold scheduler/PersistentVolume; settle; release persistent*; settle; release scheduler/PersistentVolume; settle; stop"
+    - "6: at scheduler:Update:Pers*; delay; edit replaced; settle; refuse_write scheduler; settle; stop"
+    - edit rivals; settle; stop
+    - crash scheduler; settle; release persistent*; settle; stop
     - edit returned; settle; stop
     - edit no claim; settle; stop
     - edit no volume; settle; stop
@@ -451,7 +475,7 @@ waiting for volumes:
 choice of victims:
   nodes: [Node n1: [*zone-a], Node n2: [*zone-b], Node n3: [*zone-b]]
   objects:
-    - [*low-class, *mid-class, *high-class]
+    - [*low-class, *mid-class, *high-class, *polite-class]
     - Pod a: [*n1, *one, *low, *web, *port]
     - Pod b: [*n1, *one, *mid]
     - Pod c: [*n2, *one, *web, *port]
@@ -470,9 +494,14 @@ choice of victims:
     named: {Pod p: [*high, *one, {affinity: {nodeAffinity: {*required : {nodeSelectorTerms: [{matchFields: [{key: metadata.name, operator: In, values: [n3]}]}]}}}}]}
     web budget: {PodDisruptionBudget web: [{minAvailable: 3, selector: {matchLabels: {app: web}}}]}
     db budget: {PodDisruptionBudget db: [{minAvailable: 2, selector: {matchExpressions: [{key: app, operator: NotIn, values: [web]}]}}]}
-    empty budget: {PodDisruptionBudget all: [{minAvailable: 9, selector: {}}]}
+    empty budget: [PodDisruptionBudget all: [{minAvailable: 9, selector: {}}], PodDisruptionBudget db: [{namespace: kube-system, minAvailable: 9, selector: {matchLabels: {app: web}}}]]
+    rivals: [Pod p: [*mid, *half], Pod q: [*mid, *half], Pod r: [*mid, *one]]
+    highest: {Pod s: [*high, *two]}
+    polite: {Pod p: [*one, {priorityClassName: polite}]}
   script: hold kubelet-*; hold *-controller; reconcile kubelet-n1 default/a; send kubelet-n1; settle; stop
   branches:
+    - edit rivals; settle; edit highest; settle; stop
+    - edit polite; settle; stop
     - edit half; settle; stop
     - edit two; settle; stop
     - edit equal; settle; stop
@@ -502,6 +531,8 @@ course of a preemption:
   script: hold kubelet-*; work 1; settle; stop
   branches:
     - "1: edit terminating; settle; edit touched; settle; stop"
+    - "1: fail_once refuse_write; stop"
+    - "1: fail_once lose_answer; stop"
     - "2: edit first gone; settle; stop"
     - "2: edit both gone; settle; stop"
     - "2: edit replaced; settle; stop"
