@@ -52,7 +52,6 @@
       - "2: edit delete; settle; wait 1; edit shorter; settle; stop"
       - "2: crash kubelet-n1; pass_time 60; settle; wait 1; edit delete; wait 1; stop"
       - "2: hold kubelet-n1/*; wait 2; crash_node n1; release; settle; stop"
-      - "1: edit delete; settle; stop"
 
 init containers and sidecars:
   <<: *phases
@@ -91,7 +90,7 @@ probe settings:
   objects:
     - Pod timeout: [*pod, *on-failure, {app: {image: lags, livenessProbe: {exec: {command: [x]}, failureThreshold: 2}, readinessProbe: {grpc: {port: 80}, timeoutSeconds: 3, initialDelaySeconds: 3, periodSeconds: 4}}}]
     - Pod named: [*pod, {app: {image: lags, ports: [{name: web, containerPort: 80}], readinessProbe: {tcpSocket: {port: web}}, livenessProbe: {httpGet: {port: none}, failureThreshold: 1}}}]
-    - Pod closed: [*pod, {app: {image: lags, readinessProbe: {tcpSocket: {port: 81}}}, containers: [{name: unknown, image: lags, startupProbe: {tcpSocket: {port: none}}}, {name: http, image: lags, readinessProbe: {httpGet: {port: 81}, timeoutSeconds: 3}}]}]
+    - Pod closed: [*pod, {app: {image: lags, readinessProbe: {tcpSocket: {port: 81}}}, containers: [{name: unknown, image: lags, startupProbe: {tcpSocket: {port: none}}}, {name: exec, image: lags, readinessProbe: {exec: {command: [x]}, timeoutSeconds: 3}}, {name: http, image: lags, readinessProbe: {httpGet: {port: 81}, timeoutSeconds: 3}}]}]
     - Pod never: [*pod, *never, {app: {image: hangs, livenessProbe: {<<: *probe, terminationGracePeriodSeconds: 2}}}]
     - Pod sidecar: [*pod, *never, {initContainers: [{<<: *sidecar, image: hangs, readinessProbe: *probe, livenessProbe: {<<: *probe, terminationGracePeriodSeconds: 2}}]}]
     - Pod startup: [*pod, {app: {image: deaf, startupProbe: {<<: *probe, initialDelaySeconds: 8, terminationGracePeriodSeconds: 2}}}]
@@ -114,6 +113,7 @@ unscripted containers:
     - edit image; container_crashes default/a; settle; stop
     - edit delete; at kubelet:UpdateStatus:Pod; refuse_write; settle; wait 2; stop
     - edit delete; at kubelet:Delete:Pod; refuse_write; settle; wait 2; stop
+    - crash kubelet-n1; edit force; apply default/a; wait 1; stop
     - crash kubelet-n1; edit force; wait 2; stop
     - break_watch kubelet-n1/Pod; edit force; apply default/a; settle; wait 1; stop
 
@@ -139,8 +139,10 @@ grace periods:
     - Pod unscripted: [*plain, {app: {lifecycle: *pre-stop}}]
   script: hold cordon*; hold stop_container; settle; edit delete; settle; wait 4; stop
   branches:
+    - "1: edit delete; settle; stop"
     - "3: wait 1; edit condition; edit delete; settle; wait 1; stop"
     - "3: edit deadline; pass_time 10; fail_once refuse_write; jump 60; stop"
+    - "5: hold kubelet-n1/*; wait 1; jump 60; crash kubelet-n1; release; settle; stop"
     - "5: edit shorter; settle; timer 2; stop"
     - "5: crash_node n1; release node:n1; fail_once refuse_write; wait 1; stop"
 
@@ -210,6 +212,8 @@ resizes:
     - "2: crash kubelet-n1; edit level; edit deferred; settle; stop"
     - "2: edit smaller; edit large; release; settle; stop"
     - edit pending; release; settle; edit infeasible; settle; stop
+    - "2: edit deferred; at kubelet:UpdateStatus:Pod; edit withdrawn; refuse_write kubelet-n1; settle; stop"
+    - "2: edit sidecar; at kubelet:UpdateStatus:Pod; crash; edit infeasible; settle; stop"
     - edit bound; settle; edit withdrawn; settle; stop
     - crash kubelet-n1; settle; delete_pod default/b True; settle; wait 1; stop
     - crash_node n1; release node:n1; settle; delete_pod default/a False; settle; wait 2; stop
@@ -234,6 +238,7 @@ node pressure:
     latecomers: [Pod i: [*plain, *critical], Pod j: [*plain, {app: {resources: *half}}]]
   script: hold cordon*; settle; wait 1; edit newcomers; wait 5; edit latecomers; wait 1; jump 310; stop
   branches:
+    - "3: crash kubelet-n1; edit force; wait 1; stop"
     - "3: edit condition; crash kubelet-n1; settle; wait 1; stop"
     - "3: edit delete; settle; wait 1; stop"
     - "3: at kubelet:UpdateStatus:Pod; refuse_write; wait 1; stop"
@@ -280,6 +285,7 @@ configuration:
     - edit update; wait 1; stop
     - "1: edit update; fail_once refuse_write; wait 1; stop"
     - "1: at kubelet:Get:ConfigMap; delay; edit force; settle; wait 1; release; settle; stop"
+    - pass_time 10; at kubelet:Get:Secret; delay; edit force; settle; wait 1; release; settle; stop
     - edit update; wait 1; pass_time 10; at kubelet:Get:ConfigMap; container_crashes default/env; settle; stop
     - edit delete; settle; wait 1; stop
     - edit remove; crash kubelet-n1; wait 1; stop

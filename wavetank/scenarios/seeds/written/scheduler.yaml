@@ -148,7 +148,7 @@ blocked by an assumed pod:
     - edit failed; settle; stop
     - *relisted
     - *replaced
-    - edit replaced; settle; send scheduler; settle; stop
+    - edit replaced; settle; send scheduler; stop
     - remove_node n1; settle; refuse_write scheduler; settle; stop
     - refuse_write scheduler; settle; stop
     - lose_answer scheduler; settle; stop
@@ -200,6 +200,7 @@ blocked by the node:
     - uncordon n1; settle; edit softened; settle; stop
     - edit untainted; settle; uncordon n1; settle; stop
     - edit tolerate; settle; stop
+    - "2: at scheduler:UpdateStatus:Pod; delay; edit room; edit tolerate; settle; release; hold kubelet-n1; settle; stop"
     - edit one gate; settle; edit no gate; settle; stop
     - add_node n2; settle; edit untainted; settle; stop
     - add_node n3; settle; uncordon n3; settle; stop
@@ -267,6 +268,8 @@ filters and scores:
     - Pod port-udp: [{app: {ports: [{<<: *p80, protocol: UDP}]}, tolerations: [{key: team, value: z}]}]
     - Pod port-wild: [*tolerant, {app: {ports: [{<<: *p80, hostIP: 0.0.0.0}]}}]
     - Pod reader: [{volumes: [{name: i, iscsi: {<<: *lun, readOnly: true}}], tolerations: [{key: team, operator: Exists, effect: NoSchedule}]}]
+    - Pod ebs-1: [*n1, &read-ebs {volumes: [{name: e, awsElasticBlockStore: {volumeID: a, readOnly: true}}]}]
+    - Pod ebs-2: [*read-ebs]
     - Pod writer: [*iscsi]
     - Pod terms:
         - tolerations: [{key: team, value: x}]
@@ -293,6 +296,8 @@ topology:
     - Pod hard-empty: [{topologySpreadConstraints: [{<<: *hard, labelSelector: {}}, {<<: *soft, labelSelector: null}]}]
     - Pod hard-honor: [*tolerant, {nodeSelector: {disk: ssd}, topologySpreadConstraints: [*hard, *soft]}]
     - Pod hard-ignore: [{nodeSelector: {disk: ssd}, topologySpreadConstraints: [{<<: *hard, nodeAffinityPolicy: Ignore}]}]
+    - Pod hard-ignore-terms: [{affinity: {nodeAffinity: {*required : {nodeSelectorTerms: [{matchExpressions: [{key: rank, operator: Exists}]}]}}}, topologySpreadConstraints: [{<<: *hard, nodeAffinityPolicy: Ignore}]}]
+    - Pod hard-honor-terms: [{affinity: {nodeAffinity: {*required : *on-ssd}}, topologySpreadConstraints: [*hard]}]
     - Pod hard-keys: [{labels: {v: "1"}, topologySpreadConstraints: [{<<: *hard, matchLabelKeys: [v, absent]}, {<<: *soft, matchLabelKeys: [v]}]}]
     - Pod hard-two: [{topologySpreadConstraints: [*hard, {<<: *hard, topologyKey: disk}]}]
     - Pod near-first: [*db, *near, *tolerant]
@@ -349,9 +354,9 @@ devices:
     - ResourceClaim first: [{devices: {requests: [{name: r, exactly: {deviceClassName: gpu, count: 2, selectors: [{cel: {expression: 'device.attributes["gpu.io"].index < 1'}}]}}]}}]
     - ResourceClaim nic: [{devices: {requests: [{name: r, exactly: {deviceClassName: nic}}]}}]
     - Pod a: [*n1, &shared {resourceClaims: [{name: s, resourceClaimName: shared}]}]
+    - Pod a-too: [*shared]
     - Pod admin: [{resourceClaims: [{name: c, resourceClaimName: admin}]}]
     - Pod all: [{resourceClaims: [{name: c, resourceClaimName: all}]}]
-    - Pod b: [*shared]
     - Pod first: [{resourceClaims: [{name: c, resourceClaimName: first}]}]
     - Pod last: [{resourceClaims: [{name: c, resourceClaimName: either}]}]
     - Pod later: [{resourceClaims: [{name: c, resourceClaimName: later}]}]
@@ -431,7 +436,7 @@ volumes:
     - add_node n2; settle; edit untainted; settle; stop
 
 waiting for volumes:
-  nodes: [n1]
+  nodes: [n1, Node n2: [*tainted]]
   settings: *reporting
   objects:
     - *local-class
@@ -453,7 +458,7 @@ waiting for volumes:
       - Pod both: [&c {volumes: [{name: c, persistentVolumeClaim: {claimName: c}}]}, &d {volumes: [{name: d, persistentVolumeClaim: {claimName: d}}]}]
       - Pod c: [*c]
       - Pod d: [*d]
-      - Pod e: [{volumes: [{name: v, persistentVolumeClaim: {claimName: late}}]}]
+      - Pod e: [*tolerant, {volumes: [{name: v, persistentVolumeClaim: {claimName: late}}]}]
     replaced: [{patch: Pod a, body: {metadata: {finalizers: null}}}, {delete: Pod a}, Pod a: [*one]]
     no volume: {delete: PersistentVolume small}
     preemptor: {Pod preemptor: [*high, *one]}
@@ -495,6 +500,7 @@ choice of victims:
     web budget: {PodDisruptionBudget web: [{minAvailable: 3, selector: {matchLabels: {app: web}}}]}
     db budget: {PodDisruptionBudget db: [{minAvailable: 2, selector: {matchExpressions: [{key: app, operator: NotIn, values: [web]}]}}]}
     empty budget: [PodDisruptionBudget all: [{minAvailable: 9, selector: {}}], PodDisruptionBudget db: [{namespace: kube-system, minAvailable: 9, selector: {matchLabels: {app: web}}}]]
+    evicted: {patch: PodDisruptionBudget web, subresource: status, body: {status: {disruptedPods: {a: "2026-01-01T00:00:00Z"}}}}
     rivals: [Pod p: [*mid, *half], Pod q: [*mid, *half], Pod r: [*mid, *one]]
     highest: {Pod s: [*high, *two]}
     polite: {Pod p: [*one, {priorityClassName: polite}]}
@@ -510,12 +516,15 @@ choice of victims:
     - edit near; settle; stop
     - edit spread; settle; stop
     - edit named; settle; stop
-    - edit web budget; edit one; settle; stop
-    - edit web budget; edit two; settle; stop
-    - edit db budget; edit half; settle; stop
-    - edit empty budget; edit one; settle; stop
+    - edit web budget; settle; edit one; settle; stop
+    - edit web budget; settle; edit two; settle; stop
+    - edit web budget; edit evicted; settle; edit one; settle; stop
+    - edit db budget; settle; edit two; settle; stop
+    - edit db budget; settle; edit half; settle; stop
+    - edit empty budget; settle; edit one; settle; stop
 
 course of a preemption:
+  settings: {schedulers: [{profiles: [{}, {scheduler_name: second}]}]}
   nodes: [n1, Node n2: [*large, *tainted]]
   objects: [*mid-class, *high-class, Pod v1: [*n1, *one], Pod v2: [*n1, *one], Pod p: [*mid, *two]]
   edits:
@@ -526,7 +535,7 @@ course of a preemption:
     terminating: {delete: Pod v*}
     touched: {patch: Pod p, body: {metadata: *web}}
     replaced: [{delete: Pod p}, Pod p: [*mid, *one]]
-    higher: {Pod q: [*high, *two]}
+    higher: {Pod q: [*high, *two, {schedulerName: second}]}
     equal: {Pod a: [*mid, *one]}
   script: hold kubelet-*; work 1; settle; stop
   branches:
