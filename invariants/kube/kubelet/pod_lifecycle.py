@@ -18,7 +18,12 @@ from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND, round
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import clock_of, is_up, last_delivered
-from wavetank.invariants.kube.oracle.state import ApiEvents, is_status_write, machines
+from wavetank.invariants.kube.oracle.state import (
+    ApiEvents,
+    is_status_write,
+    machines,
+    was_fault_injected,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -70,6 +75,8 @@ def kubelet_writes_status_only_of_its_own_pods(
     """A kubelet reports only on pods bound to its node, never on a replacement of the same name."""
     for seen in observed:
         node = seen.obj.spec.node_name
+        if was_fault_injected(after, "restore etcd"):
+            return  # the restore may have undone the pod's binding
         if seen.by.removesuffix(GIVEN_UP) != KUBELET_PREFIX + node:
             where = f"is bound to node {node}" if node else "has no node"
             yield f"{seen.sentence()}, although that pod ({seen.uid}) {where}"

@@ -42,6 +42,8 @@ def kubelet_leaves_healthy_containers_alone(
     node = process.removeprefix(KUBELET_PREFIX)
     if node == process or node not in before.machines or was_fault_injected(after, "skew clock"):
         return
+    if after.config.running is not None:
+        return  # imported containers have no history
     for uid, new in after.machines[node].pods.items():
         old = before.machines[node].pods.get(uid, new)
         if old is new or not old.containers or new.state != "running":
@@ -104,7 +106,8 @@ def kubelet_status_write_loses_nothing(
             sandbox = sandbox_of(after.machines[node], obj) or sandbox_of(
                 before.machines[node], obj
             )
-            if sandbox and sandbox.containers and obj.status.container_statuses:
+            is_complete = after.config.running is None  # imported sandboxes lack init containers
+            if is_complete and sandbox and sandbox.containers and obj.status.container_statuses:
                 errors += (*_history_errors(obj, sandbox), *find_size_errors(obj, sandbox))
         yield from (f"{seen.sentence()}, but {each}" for each in errors)
 

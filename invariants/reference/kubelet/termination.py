@@ -28,6 +28,8 @@ from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
     completed_syncs,
     last_kubelet_sync,
+    synced_pod_of,
+    synced_view,
 )
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
@@ -140,18 +142,18 @@ def container_stop_order_is_prestop_sigterm_sigkill(
         old_machine = before.machines.get(node)
         if old_machine is None or machine.pods is old_machine.pods:
             continue
-        now = clock_of(after, KUBELET_PREFIX + node)
         for uid, sandbox in machine.pods.items():
             old = old_machine.pods.get(uid)
             if old is None or old is sandbox or sandbox.evicted:
                 continue
-            pod = cached_pod_of(after, node, sandbox)
             ran = {run.name: run for run in old.containers if run.state == "running"}
             for run in sandbox.containers:
                 earlier = ran.get(run.name)
                 if earlier is None or earlier.restarts != run.restarts:
                     continue
                 if run.state == "running" and earlier.ends_at != run.ends_at:
+                    pod = synced_pod_of(before, node, sandbox)
+                    now = synced_view(before, node, sandbox.key).now
                     yield from _check_container_stop(pod, sandbox, run, now)
 
 

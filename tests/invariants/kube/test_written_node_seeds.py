@@ -15,6 +15,21 @@ EVERY_NODE = "scheduler_filters_and_scores_every_node"
 STATUS = "kubelet_status_write_loses_nothing"
 
 CASES = [
+    (
+        EVERY_NODE,
+        "scheduler/blocked by the node",
+        ("filters", "node_resources_fit", 'amount > capacity and name != "pods"', "True"),
+    ),
+    (
+        "scheduler_does_not_requeue_on_status_updates",
+        "scheduler/blocked by a bound pod",
+        ("hints", "a_volume_is_free", "a_pod_leaves(pod, event)", 'event.type == "ADDED"'),
+    ),
+    (
+        "kubelet_synced_pod_matches_stored_pod",
+        "kubelet/grace periods",
+        ("stopping", "next_to_stop", " or running[-1:]", ""),
+    ),
     (EVERY_NODE, "scheduler/filters and scores", ("scoring", "with_tag", ':latest"', '"')),
     (
         EVERY_NODE,
