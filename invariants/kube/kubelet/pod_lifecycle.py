@@ -131,5 +131,7 @@ def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
             continue
         if not meta.finalizers:
             yield f"pod {key_of(pod)} is still Terminating after its grace period"
+        elif is_static(machine, key_of(pod)):
+            continue  # the kubelet takes any pod of this name for a mirror pod
         elif not is_terminal(pod) and MIRROR_ANNOTATION not in meta.annotations:
             yield f"deleted pod {key_of(pod)} is still {pod.status.phase} after its grace period"
