@@ -59,10 +59,10 @@ T = TypeVar("T")
 
 STAGES = ("measure", "convert", "search", "pin", "mutate", "grow", "check", "write")
 
-FIRST_TIER_COST = 62_000
+FIRST_TIER_COST = 47_000
 """The small steps that a default hunt has time for, besides those of ``seeds/written/``."""
 
-GROWN_FACTOR = 1.15
+GROWN_FACTOR = 1.5
 """The multiple of that cost up to which seeds get variations and branches."""
 
 PRICE_FACTOR = 1.1
@@ -74,8 +74,8 @@ MAX_PIN_ATTEMPTS, MAX_MUTANT_ATTEMPTS = 100, 16
 MAX_GIVEN_ATTEMPTS = 3
 """The seeds of ``seeds/written/`` that are tried first, since a hunt plays them anyway."""
 
-MAX_EARLY_SEEDS = 6
-"""A mutant that so many of the best quarter of the seeds reach is taken to be detected."""
+MAX_EARLY_SEEDS = 12
+"""A mutant that so many of the best fifth of the seeds reach is taken to be detected."""
 
 MARKS = (Sort.WRITTEN, Sort.PINNED, Sort.KILLS)
 
@@ -151,18 +151,24 @@ class Build:
 
     def pin(self) -> None:
         entries, known = self._plain(), self.journal["pin"]
-        times = times_reached(entries)
-        for name in self._own([each for each in self.defects if not known.get(each)]):
+        times, ids = times_reached(entries), {*self.given, *(each.seed.id for each in entries)}
+        for name in self._own([each for each in self.defects if known.get(each) not in ids]):
             defect = self.defects[name]
             near = {e: w / times[e] for e, w in _nearness(defect, self._goals) if times[e]}
             scores = {e: sum(near[f] for f in near.keys() & e.features) / e.cost for e in entries}
             likely = sorted(entries, key=lambda each: -scores[each])[:MAX_PIN_ATTEMPTS]
-            seed = self._detecting(defect, (each.seed for each in likely))
+            given = self._given_features
+            nearest = sorted(given, key=lambda e: -sum(near[f] for f in near.keys() & given[e]))
+            seeds = *nearest[:MAX_GIVEN_ATTEMPTS], *(each.seed for each in likely)
+            seed = self._detecting(defect, seeds)
             self.journal.put("pin", name, seed and seed.id)
             print(f"{name}: {seed.id if seed else 'no seed found'}", flush=True)
 
     def mutate(self) -> None:
-        ranked, known = [each for each, _ in rank(self._plain())], self.journal["mutate"]
+        ranked, known = (
+            [each for each, _ in rank(self._plain(), self._reached_anyway)],
+            self.journal["mutate"],
+        )
         places: dict[int, list[int]] = {each: [] for each in self._goals}
         for place, entry in enumerate(ranked):
             for each in places.keys() & entry.features:
@@ -170,8 +176,8 @@ class Build:
         work = {}
         for mutant, omitted in omissions(self._goals):
             reaching = min(map(places.__getitem__, omitted), key=len)
-            early = sum(place < len(ranked) // 4 for place in reaching)
-            if early < min(len(reaching), MAX_EARLY_SEEDS) and mutant.id not in known:
+            early = sum(place < len(ranked) // 5 for place in reaching)
+            if reaching and early < MAX_EARLY_SEEDS and mutant.id not in known:
                 work[mutant.id] = early, mutant, omitted, reaching[:MAX_MUTANT_ATTEMPTS]
         print(f"  {len(work):,} mutants", flush=True)
         for name in self._own(sorted(work, key=lambda each: work[each][0])):
