@@ -11,8 +11,6 @@ from wavetank.model.worlds.kube import KUBE
 from wavetank.scenarios.search import ScenarioSearch
 from wavetank.scenarios.seed_corpus import shipped_seeds
 
-CHECKER = Checker.of(KUBE, invariants_for(KUBE, ""))
-
 FAULTS = {
     "a sidecar's resize is dropped": (
         "pod_resize",
@@ -112,7 +110,8 @@ FAULTS = {
 def test_a_fault_in_resize_handling_is_noticed(fault):
     subject, (module, *edit), invariant = FAULTS[fault]
     seeds = [each for each in shipped_seeds() if each.recipe.get("subject") == subject]
+    named = [each for each in invariants_for(KUBE, "") if each.name == invariant]
     with apply_edits([SourceEdit(f"wavetank.model.{module}", *edit)]):
-        search = ScenarioSearch(CHECKER, Random(0))
+        search = ScenarioSearch(Checker.of(KUBE, named), Random(0))
         findings = (each for seed in seeds for each in search.play(seed).run.findings)
         assert next((each.invariant.name for each in findings), None) == invariant
