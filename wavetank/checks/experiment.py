@@ -36,13 +36,17 @@ ExperimentStep = Callable[[ControlPlane], Iterable[Action]]
 """A function from the state to the next actions. Actions that are not enabled are skipped."""
 
 
+class Name(str):
+    """The name of an object, a container or a Kubernetes reason, such as ``OOMKilled``."""
+
+
 @frozen
 class Experiment:
     """A claim that ``invariant`` is violated after ``steps``, in a converged cluster of
     ``objects``.
 
-    - ``says``: the reason that the evidence gives if the violation has the expected cause. A
-      string is a name or a Kubernetes reason, such as ``OOMKilled``, that its facts must have.
+    - ``says``: the ``Reason`` or ``Name`` in the evidence's facts if the violation has the expected
+      cause. A user's invariant states no facts, so a plain string is searched for in the text.
     - ``settings``: overrides of ``KubeConfig`` fields.
     - ``without``: kind and key of a dependency that the pods are denied.
     - ``whole``: whether workloads keep all their replicas.

@@ -15,7 +15,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
 from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
 from wavetank.checks.operations import OperationKind
-from wavetank.checks.rejected_pods import WITHIN_LIMITS, explain_rejection
+from wavetank.checks.rejected_pods import WITHIN_LIMITS, with_rejection_first
 from wavetank.checks.routine_operations import OperationFailure
 from wavetank.checks.rules.budgets import OPERATED, OVERLAP
 from wavetank.checks.rules.claims import (
@@ -348,7 +348,7 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
     if words.type != PODS_REJECTED:
         return finding
     objects = (obj for obj in outcome.trace.config.objects if kind_and_key_of(obj) == outcome.about)
-    return explain_rejection(finding, next(objects, None))
+    return with_rejection_first(finding, next(objects, None))
 
 
 def _blamed_fields(outcome: OperationFailure) -> tuple[str, ...]:

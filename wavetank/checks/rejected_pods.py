@@ -18,13 +18,13 @@ from wavetank.model.api.carried import within
 WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"
 
 
-def advise_on_rejection(message: str) -> str:
+def fix_for_rejection(message: str) -> str:
     """Return the fix for a rejection, by the facts of its statement."""
     is_about_limits = facts_of(message).reasons & {Reason.LIMITS, Reason.QUOTA}
     return WITHIN_LIMITS if is_about_limits else "correct what the API server objects to"
 
 
-def explain_rejection(finding: ManifestFinding, owner: Any = None) -> ManifestFinding:
+def with_rejection_first(finding: ManifestFinding, owner: Any = None) -> ManifestFinding:
     """Return the finding of a simulation with the rejection first, and a fix for that rejection.
 
     ``owner`` is the workload whose pods are rejected.
@@ -36,7 +36,7 @@ def explain_rejection(finding: ManifestFinding, owner: Any = None) -> ManifestFi
     kind, message, causes = facts_of(rejection).details
     lines = [f"{each.field}: {each.message}" for each in causes]
     fields = list(dict.fromkeys(each.field for each in causes))
-    fix = advise_on_rejection(rejection)
+    fix = fix_for_rejection(rejection)
     if volumes := _missing_volumes(owner):
         fix = f"add {', '.join(volumes)} to the pod's volumes, or remove the mounts"
     elif fields and not all(".resources" in each for each in fields):

@@ -6,13 +6,14 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment
+from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, Name
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.small_cluster import MAX_SMALL_CLUSTER_NODES, estimate_pods, isolate_objects
 from wavetank.checks.timeline import summarize_run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.statements import (
+    Reason,
     facts_of,
 )
 from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
@@ -52,12 +53,17 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
         run.settle()
     if not run.findings or run.findings[0].invariant is not invariant:
         return cause
-    facts = map(facts_of, run.findings[0].evidence)
-    stated = {fact for each in facts for fact in (*each.reasons, *each.objects, *each.names)}
-    if experiment.says and experiment.says not in stated:
+    if not any(_states(each, experiment.says) for each in run.findings[0].evidence):
         return cause
     trace = build_trace(run, None, "experiment", None)
     return evolve(cause, shown=trace, happened=summarize_run(run, with_evidence=True))
+
+
+def _states(statement: str, expected: Reason | str) -> bool:
+    if not isinstance(expected, Reason | Name):
+        return expected in statement
+    facts = facts_of(statement)
+    return expected in (*facts.reasons, *facts.objects, *facts.names)
 
 
 def _build_experiment_config(experiment: Experiment, config: KubeConfig) -> KubeConfig:

@@ -28,7 +28,9 @@ from wavetank.whatif.result import Blocker, ScheduleStep, abbreviate_names
 
 WITHIN_LIMIT_RANGE = "set requests and limits within the namespace's LimitRange"
 
-ADVICE = (
+DEFAULT_ADVICE = "add a suitable node, or relax the pod's scheduling constraints"
+
+ADVICE_BY_REASON = (
     (
         Reason.POD_SECURITY,
         "correct these fields in the pod template, or lower the namespace's level",
@@ -119,8 +121,8 @@ def describe_unschedulable(cluster: PlannedCluster, pending: Iterable[str]) -> I
 
 
 def _advice_for(statement: str) -> str:
-    specific = (advice for reason, advice in ADVICE if reason in facts_of(statement).reasons)
-    return next(specific, "add a suitable node, or relax the pod's scheduling constraints")
+    reasons = facts_of(statement).reasons
+    return next((text for reason, text in ADVICE_BY_REASON if reason in reasons), DEFAULT_ADVICE)
 
 
 def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iterator[Blocker]:

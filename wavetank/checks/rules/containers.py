@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import Experiment, fair_rounds, wait_seconds
+from wavetank.checks.experiment import Experiment, Name, fair_rounds, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
 from wavetank.invariants.operations.object_intent import (
@@ -205,7 +205,9 @@ def check_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
                 subject=f"container {container.name} {field}",
                 field_path=f"{path}.{field}",
                 experiment=Experiment(
-                    workload_pods_are_created_and_scheduled, (workload.template_of,), says=reason
+                    workload_pods_are_created_and_scheduled,
+                    (workload.template_of,),
+                    says=Name(reason),
                 ),
             )
             break

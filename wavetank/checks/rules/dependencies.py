@@ -15,7 +15,7 @@ from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import merge_alike
-from wavetank.checks.experiment import Experiment, fair_rounds
+from wavetank.checks.experiment import Experiment, Name, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
@@ -215,13 +215,13 @@ def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
     is_data = kind in ("ConfigMap", "Secret")
     if is_data:
         experiment = Experiment(
-            workload_pods_are_created_and_scheduled, (owner,), says=name, without=needed.name
+            workload_pods_are_created_and_scheduled, (owner,), says=Name(name), without=needed.name
         )
     elif kind == PersistentVolumeClaim.kind:
         experiment = Experiment(
             workload_pods_are_created_and_scheduled,
             (DEFAULT_STORAGE_CLASS, owner),
-            says=needed.name,
+            says=Name(needed.name),
         )
     else:
         usual = ServiceAccount(ObjectMeta("default", workload.namespace))
@@ -231,7 +231,7 @@ def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
             workload_pods_pass_admission,
             (*accounts, owner),
             fair_rounds(2),
-            name,
+            Name(name),
             {"warm_up": 0},
             needed.name,
         )

@@ -7,7 +7,7 @@ from string import Template
 
 from attrs import evolve
 
-from wavetank.checks.experiment import Experiment, wait_seconds
+from wavetank.checks.experiment import Experiment, Name, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import catch_up, declared_behaviours, with_scripts
@@ -72,7 +72,7 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
                     containers_stop_gracefully,
                     (owner,),
                     (_delete_first_pod, catch_up, *wait_seconds(grace + LEFT_AFTER_HOOK)),
-                    container.name,
+                    Name(container.name),
                     settings,
                 ),
             )

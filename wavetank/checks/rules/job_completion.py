@@ -13,7 +13,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import Experiment, ExperimentStep, fixed_actions
+from wavetank.checks.experiment import Experiment, ExperimentStep, Name, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import catch_up, declared_behaviours, pass_time, with_scripts
@@ -247,7 +247,7 @@ def _suspect_deadlines(
                 job_eventually_completes,
                 (_as_serial_job(owner, completions=pods),),
                 _follow_exits(deadline),
-                "DeadlineExceeded",
+                Name("DeadlineExceeded"),
                 settings | {"warm_up": 0},
             ),
         )
@@ -319,7 +319,7 @@ def _suspect_memory(
                     job_eventually_completes,
                     (_as_serial_job(owner, completions=1),),
                     _follow_exits(seconds + 1),
-                    "OOMKilled",
+                    Name("OOMKilled"),
                     settings | {"warm_up": 0},
                 ),
             )

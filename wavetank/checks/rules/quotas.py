@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, fair_rounds, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.rejected_pods import advise_on_rejection
+from wavetank.checks.rejected_pods import fix_for_rejection
 from wavetank.checks.rules.operations import PODS_REJECTED, QUOTA_REJECTS
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
@@ -81,7 +81,7 @@ def _report_rejected_pod(workload: Workload, rejection: str) -> ManifestFinding:
     return ManifestFinding(
         PODS_REJECTED,
         (f"the API server rejects {workload.title}: {rejection}",),
-        advise_on_rejection(rejection),
+        fix_for_rejection(rejection),
         about=kind_and_key_of(pod),
         experiment=Experiment(workload_pods_pass_admission, (), steps, settings={"edits": (pod,)}),
     )

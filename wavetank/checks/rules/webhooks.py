@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
+from wavetank.checks.experiment import Experiment, Name, fair_rounds, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
 from wavetank.invariants.operations.object_intent import webhook_service_has_ready_pod
@@ -116,7 +116,7 @@ def _experiment(hooks: Sequence[_Webhook], *, loses_pods: bool) -> Experiment:
         webhook_service_has_ready_pod,
         tuple({kind_and_key_of(obj): obj for obj in needed}.values()),
         (fixed_actions(*applying), *((lose_all_pods, *fair_rounds(3)) if loses_pods else ())),
-        hooks[0].name,
+        Name(hooks[0].name),
         {"edits": tuple(edits)},
     )
 

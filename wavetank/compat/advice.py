@@ -1,0 +1,71 @@
+"""The advice of release 3644b9e3, which went by the words of a message instead of its facts."""
+
+from __future__ import annotations
+
+import re
+
+from attrs import evolve
+
+from wavetank.checks.findings import ManifestFinding
+from wavetank.checks.rejected_pods import fix_for_rejection, with_rejection_first
+from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, Rejection
+from wavetank.invariants.statements import Reason, state
+from wavetank.model.api.causes import INVALID, Cause
+from wavetank.whatif.problems import ADVICE_BY_REASON, DEFAULT_ADVICE
+
+REPLACEMENTS = {
+    "ADVICE": "wavetank.whatif.problems:ADVICE_BY_REASON",
+    "advise_on_rejection": "wavetank.checks.rejected_pods:fix_for_rejection",
+    "explain_rejection": "wavetank.checks.rejected_pods:with_rejection_first",
+}
+
+_PHRASES = {
+    "podsecurity": Reason.POD_SECURITY,
+    "exceeded quota": Reason.QUOTA_EXCEEDED,
+    "failed quota": Reason.QUOTA_UNSPECIFIED,
+    **dict.fromkeys(("usage per", "ratio per", ".resources."), Reason.LIMITS),
+    "limits of nodepool": Reason.POOL_LIMIT,
+    "cannot be created": Reason.REJECTED,
+    "topology spread": Reason.SPREAD,
+    "anti-affinity": Reason.ANTI_AFFINITY,
+    "max volume count": Reason.ATTACH_LIMIT,
+    "volume": Reason.VOLUME_INACCESSIBLE,
+    "insufficient": Reason.NO_CAPACITY,
+    "orderedready": Reason.ORDERED_READY,
+}
+
+ADVICE = (
+    *((phrase, dict(ADVICE_BY_REASON)[reason]) for phrase, reason in _PHRASES.items()),
+    ("", DEFAULT_ADVICE),
+)
+"""The advice for a pending pod, by the first of these phrases that its reason contains."""
+
+_LIMITS = re.compile(r"LimitRange|usage per|limit to request|\.resources\b|\blimits?\b")
+
+
+def _reason_in(message: str) -> Reason | None:
+    return Reason.LIMITS if _LIMITS.search(message) else None
+
+
+def advise_on_rejection(message: str) -> str:
+    """Return the fix for a rejection. Limits are mentioned only if the API server names them."""
+    return fix_for_rejection(state(message, _reason_in(message)))
+
+
+def explain_rejection(finding: ManifestFinding) -> ManifestFinding:
+    """Return the finding with the rejection in its story first, and a fix for that rejection."""
+    line = next((each for each in finding.story if each.startswith(REJECTION_PREFIX)), None)
+    if line is None:
+        return finding
+    kind, _, message = line.removeprefix(f"{REJECTION_PREFIX} a ").partition(": ")
+    invalid = re.fullmatch(r"(?s)Pod \S+ is invalid: (.+)", message)
+    parts = re.split(r"; (?=(?:spec|metadata)\.\S+: )", invalid[1]) if invalid else []
+    causes = tuple(Cause(at, INVALID, why) for at, _, why in (e.partition(": ") for e in parts))
+    stated = state(line, _reason_in(message), details=Rejection(kind, message, causes))
+    found = with_rejection_first(evolve(finding, story=(stated, *finding.story)))
+    if volumes := ", ".join(dict.fromkeys(re.findall(r"the pod has no volume '(.+?)'", message))):
+        fix = f"add {volumes} to the pod's volumes, or remove the mounts"
+        found = evolve(found, suggestion=fix)
+    if not finding.happened or any(REJECTION_PREFIX in each for each in finding.happened):
+        return evolve(found, happened=finding.happened)
+    return found
