@@ -20,6 +20,7 @@ from wavetank.model.cluster.work import ASKING
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.resize import checkpointed
 from wavetank.model.machines.observed import PodStopped
 from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.values import frozen
@@ -201,6 +202,8 @@ def power_off(cast: Cast, plane: ControlPlane, node: NodeName, why: str) -> Move
     )
     for process in cast.of_node(node):
         plane = end_process(cast, plane, process)
+    for sandbox in machine.pods.values():
+        machine = checkpointed(machine, sandbox, plane.object("Pod", sandbox.key))
     machines = plane.machines.set(node, machine.powered_off())
     return Transition(evolve(plane, machines=machines), seen)
 

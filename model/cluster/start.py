@@ -32,7 +32,7 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cast import Cast, component_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.processes import start_process
+from wavetank.model.cluster.processes import crash, start_process
 from wavetank.model.cluster.taken_over import taken_over
 from wavetank.model.controllers.binding import BINDER
 from wavetank.model.etcd.mvcc import Store
@@ -214,4 +214,8 @@ def _add_process(
         streams=(*plane.streams, *(f"{name}/{stream}" for stream in streams)),
         names=(*plane.names, name),
     )
-    return start_process(plane, controller)
+    try:
+        return start_process(plane, controller)
+    except Exception:
+        # An event handler raised. The restart raises again, in a step that a trace can record.
+        return crash(plane, controller)

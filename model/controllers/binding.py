@@ -103,7 +103,8 @@ def reconcile(view: View, key: str) -> Reconciling:
         claim, version = response.obj, response.resource_version
     if response.ok:
         response = yield UpdateStatus(
-            evolve(claim, status=VolumeStatus(BOUND, told_of(volume))), version
+            evolve(claim, status=VolumeStatus(BOUND, claim.status.rest.update(told_of(volume)))),
+            version,
         )
     return (
         Reconciled(note=f"bound to PersistentVolume {name}")

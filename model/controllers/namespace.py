@@ -150,6 +150,7 @@ def conditions_of(
     ):
         if details:
             by_type[type] = Condition(type, "True", now, reason, f"left: {details}")
+    by_type = {each.type: each for each in had} | by_type  # others' conditions keep their places
     since = {(each.type, each.status): each.last_transition_time for each in had}
     return tuple(
         evolve(each, last_transition_time=since.get((each.type, each.status), now))

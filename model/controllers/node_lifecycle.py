@@ -157,6 +157,8 @@ def _health(view: View, nodes: Sequence[Node], silent: set[str]) -> Iterator[Req
         if name in silent and said != "Unknown":
             conditions = with_condition(status.conditions, READY, "Unknown", view.now)
             for each in conditions:
+                if each.status == "Unknown":
+                    continue  # it keeps its lastTransitionTime (``tryUpdateNodeHealth``)
                 if each.type.endswith("Pressure"):
                     conditions = with_condition(conditions, each.type, "Unknown", view.now)
             yield view.update_status(evolve(node, status=evolve(status, conditions=conditions)))

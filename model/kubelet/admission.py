@@ -28,6 +28,7 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.containers import Memory
+from wavetank.model.kubelet.resize import from_checkpoint, with_container_statuses
 from wavetank.model.machines.commands import Inspect, Note
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox, lacking, with_containers
@@ -73,6 +74,7 @@ def refusal(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
     None.
     """
     machine: Machine = _with_static_pods((yield Inspect()), pod)
+    pod = from_checkpoint(machine, pod)
     reason = admission_refusal(machine, pod, known_node(view, machine))
     if not asks_again(reason):
         return reason
@@ -122,6 +124,7 @@ def admit_all(view: View, memory: Memory) -> Program[Ask, Any, None]:
             key_of(pod) == key_of(static_pod) for static_pod in machine.static
         ):
             continue
+        pod = from_checkpoint(machine, with_container_statuses(pod))
         sandbox = machine.pods.get(pod.metadata.uid)
         if sandbox and (sandbox.resize or sandbox.allocated not in ((), sizes_of(pod.spec))):
             pod = evolve(pod, status=with_sizes(pod.status, pod.spec, sandbox.allocated))

@@ -8,6 +8,7 @@ Not modelled: the restart that a ``resizePolicy`` asks for, and the order of def
 
 from __future__ import annotations
 
+from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import Condition, condition
 from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.pod_requests import requests_of
@@ -24,11 +25,13 @@ RETRY_SECONDS = 10
 def after_resize(machine: Machine, pod: Pod, sandbox: Sandbox) -> Sandbox:
     """Return the sandbox after an attempt to give it the size in the pod's spec.
 
-    If there is nothing to change, return the same object. After a reboot, only the pod's status
-    shows a pending resize, which the user may have withdrawn meanwhile.
+    If there is nothing to change, return the same object. After a reboot, the pod's status may
+    show a pending resize that the user has withdrawn meanwhile.
     """
     desired = sizes_of(pod.spec)
     was_resized = sandbox.resize or condition(pod.status.conditions, RESIZE_PENDING)
+    if sandbox.uid in machine.allocations:
+        was_resized = was_resized or COMPLETED
     if not sandbox.allocated or (desired == sandbox.allocated and not was_resized):
         return sandbox
     requests, allocatable = requests_of(pod.spec), machine.node.status.allocatable
@@ -39,6 +42,36 @@ def after_resize(machine: Machine, pod: Pod, sandbox: Sandbox) -> Sandbox:
     else:
         resized = evolve(sandbox, resize=DEFERRED)
     return sandbox if resized == sandbox else resized
+
+
+def checkpointed(machine: Machine, sandbox: Sandbox, pod: Pod | None) -> Machine:
+    """Return the machine with the sandbox's allocation on disk, if its pod has been resized."""
+    if pod is None or pod.metadata.uid != sandbox.uid or not sandbox.allocated:
+        return machine
+    if not sandbox.resize and sandbox.allocated == sizes_of(pod.spec):
+        return machine
+    return evolve(machine, allocations=machine.allocations.set(sandbox.uid, sandbox.allocated))
+
+
+def from_checkpoint(machine: Machine, pod: Pod) -> Pod:
+    """Return the pod with a status that lists its allocation from before a reboot, if it had one.
+
+    The checkpoint overrides the stored status, which may be behind (``UpdatePodFromAllocation``).
+    """
+    sizes = machine.allocations.get(pod.metadata.uid)
+    if sizes is None or pod.metadata.uid in machine.pods:
+        return pod
+    return evolve(pod, status=with_sizes(with_container_statuses(pod).status, pod.spec, sizes))
+
+
+def with_container_statuses(pod: Pod) -> Pod:
+    """Return an unreported pod with empty container statuses, in which sizes can be listed."""
+    if pod.status.container_statuses:
+        return pod
+    groups = pod.spec.init_containers, pod.spec.containers
+    init, main = (tuple(ContainerStatus(each.name) for each in group) for group in groups)
+    status = evolve(pod.status, init_container_statuses=init, container_statuses=main)
+    return evolve(pod, status=status)
 
 
 def with_resize_status(status: PodStatus, pod: Pod, sandbox: Sandbox) -> PodStatus:

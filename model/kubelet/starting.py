@@ -40,6 +40,7 @@ from wavetank.model.kubelet.refusals import (
     runs_as_forbidden_root,
 )
 from wavetank.model.kubelet.reporting import report
+from wavetank.model.kubelet.resize import from_checkpoint
 from wavetank.model.kubelet.status import while_it_is_made
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.commands import Inspect, StartContainers
@@ -161,6 +162,7 @@ def container_named(pod: Pod, name: str) -> Container:
 
 def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
     """Build the sandbox for a newly admitted pod, before any of its containers runs."""
+    pod = from_checkpoint(machine, pod)
     spec, since = allocated_spec(pod), pod.status.start_time
     stages = [(c, stage_of(c, is_init=True)) for c in spec.init_containers]
     stages += [(c, "main") for c in spec.containers]

@@ -94,6 +94,7 @@ class Machine:
     - ``forwarding``: the Service forwarding rules that its kube-proxy has written.
     - ``gone``: whether the machine has been removed permanently.
     - ``restarts``: restart counts by pod and container, which survive a power failure on disk.
+    - ``allocations``: the allocated sizes of resized pods at the last power failure, also on disk.
     """
 
     node: Node
@@ -107,6 +108,7 @@ class Machine:
     static: tuple[Pod, ...] = ()
     attaches: bool = False
     restarts: FrozenMap[Uid, FrozenMap[str, Count]] = FrozenMap()
+    allocations: FrozenMap[Uid, Sizes] = field(default=FrozenMap(), metadata={"digest": False})
 
     @property
     def name(self) -> str:

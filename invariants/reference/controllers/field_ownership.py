@@ -35,7 +35,9 @@ OWNED_FIELDS: dict[str, tuple[str, ...]] = {
     "endpointslice-controller": _ENDPOINTS,
     "horizontal-pod-autoscaler": ("status",),
     "job-controller": ("status", _OWNERS, "metadata.finalizers.batch.kubernetes.io/job-tracking"),
+    "namespace-controller": ("status",),
     "node-lifecycle-controller": ("spec.taints", "status.conditions"),
+    "persistentvolume-binder": ("status.phase",),
     "persistentvolume-binder-controller": (
         *("status", "spec.claimRef", "spec.volumeName", "spec.storageClassName"),
         "metadata.annotations.pv.kubernetes.io/bind-completed",
@@ -61,6 +63,12 @@ OWNED_CONDITIONS = {
     "Deployment": ("Available", "Progressing", "ReplicaFailure"),
     "HorizontalPodAutoscaler": ("AbleToScale", "ScalingActive", "ScalingLimited"),
     "Job": ("Suspended", "SuccessCriteriaMet", "Complete", "FailureTarget", "Failed"),
+    "Namespace": (
+        *("NamespaceDeletionDiscoveryFailure", "NamespaceDeletionGroupVersionParsingFailure"),
+        *("NamespaceDeletionContentFailure", "NamespaceContentRemaining"),
+        "NamespaceFinalizersRemaining",
+    ),
+    "PersistentVolumeClaim": (),
     "PodDisruptionBudget": ("DisruptionAllowed",),
     "ReplicaSet": ("ReplicaFailure",),
     "StatefulSet": (),

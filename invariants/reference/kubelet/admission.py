@@ -91,9 +91,10 @@ def _nodes_read(observed: Iterable[object]) -> list[Node | None]:
 def _as_checkpointed(pod: Pod, machine: Machine) -> Pod:
     """Return a resized pod at the size that its node allocated, which its status may not list."""
     sandbox, spec = machine.pods.get(pod.metadata.uid), pod.spec
-    if sandbox is None or not sandbox.resize or not pod.status.container_statuses:
+    allocated = sandbox.allocated if sandbox else machine.allocations.get(pod.metadata.uid)
+    if not allocated:
         return pod
-    whole, *sizes = sandbox.allocated
+    whole, *sizes = allocated
     pairs = zip(spec.init_containers + spec.containers, sizes, strict=True)
     sized, count = [evolve(each, resources=size) for each, size in pairs], len(spec.init_containers)
     init, main = tuple(sized[:count]), tuple(sized[count:])
@@ -254,7 +255,9 @@ def kubelet_rejects_only_pods_that_do_not_fit(
         elif (
             seen.reason != "Evicted"
             and seen.uid not in without_room
-            and _fits_on(after.machines[seen.node], pod)
+            and _fits_on(
+                after.machines[seen.node], _as_checkpointed(pod, before.machines[seen.node])
+            )
         ):
             yield f"{seen.sentence()}, although the pod fits alongside all pods running on the node"
 
@@ -285,7 +288,7 @@ def kubelet_admission_checks_labels_and_requests(
         nodes = (_known_node(view, machine), *filter(None, _nodes_read(observed)))
         if not any(_matches_node(pod, node) for node in nodes):
             yield f"{seen.sentence()}, although the node's labels do not satisfy the pod"
-        requests = pod_requests(_as_allocated(pod))
+        requests = pod_requests(_as_allocated(_as_checkpointed(pod, before.machines[seen.node])))
         if sandbox.resize == "Completed":
             requests = pod_requests(Pod(pod.metadata, pod.spec))
         for resource, amount in requests.items():
@@ -371,6 +374,7 @@ def admitted_beside_unlisted_pods(
         return (seen.uid,)
     rejected = synced_view(before, seen.node, seen.pod).get(Pod, seen.pod)
     if rejected is not None:
+        rejected = _as_checkpointed(rejected, before.machines[seen.node])
         sizes[seen.uid] = pod_requests(_as_allocated(rejected))
     return any(_is_smaller(stored[uid], size) for uid, size in sizes.items()) and (seen.uid,)
 

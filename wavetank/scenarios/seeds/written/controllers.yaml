@@ -251,7 +251,7 @@ binding:
     - claim bound=held: [volume name=held claimed]
     - claim class=local selected=n2: [volume class=local in-zone=a, volume=2Gi class=local in-zone=b]
     - claim class=local: [volume class=other reserved]
-    - claim class decorated: [volume=1Mi class, volume class deleted, volume class volumeMode=Block, volume class mode, volume class reserved=x, volume=3Gi class, volume=2Gi beta-class decorated]
+    - claim class foreign: [volume=1Mi class, volume class deleted, volume class volumeMode=Block, volume class mode, volume class reserved=x, volume=3Gi class, volume=2Gi beta-class decorated]
     - claim class mode selector.matchLabels.pool=a: [volume class pool=a, volume class mode, volume=2Gi class mode pool=a]
     - claim class volumeName=named selector.matchLabels.pool=a: [volume class, volume=2Gi class name=named]
     - claim class: [volume class claimed claimRef.uid=uid-gone]
@@ -375,7 +375,7 @@ namespaces:
   settings: {controllers: [namespace-controller, serviceaccount-controller]}
   snapshot:
     - namespace name=default
-    - namespace name=other emptying
+    - namespace name=other emptying condition=example.com/Audited
     - pending elsewhere finalizer
     - map elsewhere finalizer
     - secret elsewhere
