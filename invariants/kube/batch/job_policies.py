@@ -17,7 +17,7 @@ from wavetank.invariants.kube.oracle.jobs import (
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.invariants.kube.oracle.pod_health import stays_healthy
+from wavetank.invariants.kube.oracle.pod_health import can_create_containers, stays_healthy
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.model.api.batch import Job
@@ -44,7 +44,8 @@ def _can_start(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether the pod has started, or has a node and nothing in its spec prevents that."""
     if pod.status.phase != "Pending":
         return True
-    return bool(pod.spec.node_name) and stays_healthy(plane, pod.spec, pod.metadata.namespace)
+    starts = stays_healthy if pod.spec.init_containers else can_create_containers
+    return bool(pod.spec.node_name) and starts(plane, pod.spec, pod.metadata.namespace)
 
 
 @eventually(

@@ -74,12 +74,19 @@ def kubelet_writes_status_only_of_its_own_pods(
 ) -> Iterator[str]:
     """A kubelet reports only on pods bound to its node, never on a replacement of the same name."""
     for seen in observed:
-        node = seen.obj.spec.node_name
-        if was_fault_injected(after, "restore etcd"):
-            return  # the restore may have undone the pod's binding
-        if seen.by.removesuffix(GIVEN_UP) != KUBELET_PREFIX + node:
+        node, kubelet = seen.obj.spec.node_name, seen.by.removesuffix(GIVEN_UP)
+        if kubelet != KUBELET_PREFIX + node and not _restore_undid_binding(before, kubelet, seen):
             where = f"is bound to node {node}" if node else "has no node"
             yield f"{seen.sentence()}, although that pod ({seen.uid}) {where}"
+
+
+def _restore_undid_binding(plane: ControlPlane, kubelet: str, seen: ApiEvent) -> bool:
+    """Return whether etcd was restored, and this very pod had been given to the kubelet."""
+    if not was_fault_injected(plane, "restore etcd"):
+        return False
+    node = kubelet.removeprefix(KUBELET_PREFIX)
+    sent = last_delivered(plane, kubelet, f"{Pod.kind}@{node}", seen.key)
+    return seen.uid in plane.machines[node].pods or bool(sent and sent.metadata.uid == seen.uid)
 
 
 def _may_be_killed(pod: Pod | None, sandbox: Sandbox, now: int) -> bool:
@@ -132,6 +139,6 @@ def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
         if not meta.finalizers:
             yield f"pod {key_of(pod)} is still Terminating after its grace period"
         elif is_static(machine, key_of(pod)):
-            continue  # the kubelet takes any pod of this name for a mirror pod
+            continue  # a limit of the model: its kubelet takes this pod for a mirror pod
         elif not is_terminal(pod) and MIRROR_ANNOTATION not in meta.annotations:
             yield f"deleted pod {key_of(pod)} is still {pod.status.phase} after its grace period"

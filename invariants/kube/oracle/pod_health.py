@@ -72,11 +72,17 @@ def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     if any(each.image in config.bad_images for each in (*spec.containers, *sidecars)):
         return False
     containers = (*spec.init_containers, *spec.containers)
-    if any(is_refused_as_root(spec, each) or _is_probed_too_late(each) for each in containers):
-        return False
-    if any(each.image in config.missing_images for each in containers):
+    if any(map(_is_probed_too_late, containers)):
         return False
     if config.behaviours and not all(_container_stays_healthy(config, each) for each in containers):
+        return False
+    return can_create_containers(plane, spec, namespace)
+
+
+def can_create_containers(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
+    """Return whether such a pod has its images, volumes and configuration, and a permitted user."""
+    containers, missing = (*spec.init_containers, *spec.containers), plane.config.missing_images
+    if any(is_refused_as_root(spec, each) or each.image in missing for each in containers):
         return False
     if not all(_can_get_volume(plane, namespace, volume) for volume in volumes_of(spec)):
         return False

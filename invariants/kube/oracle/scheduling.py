@@ -62,7 +62,8 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
 
     Pods that a custom plugin, a profile or a device claim may hold back are excluded. So are
     those behind the nomination of a pod that a finalizer keeps: it ends only when that pod is gone
-    (``eventhandlers.go``). A pod that never preempts also keeps a nomination that a user gave it.
+    (``eventhandlers.go``). A pod that never preempts also keeps a nomination that a user gave it
+    (``Preempt``), which holds back the pods that fit on no other node.
     """
     configs, name = plane.config.schedulers, pod.spec.scheduler_name
     if not needs_scheduling(pod) or name not in scheduler_names(configs):
@@ -79,17 +80,18 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     ):
         return False
     lowest = min([0, *(each.value for each in plane.objects("PriorityClass"))])
+    reserved = set()
     for other in plane.objects(Pod.kind):
-        is_stuck = (
-            other.status.nominated_node_name
-            and other.spec.rest.get("preemptionPolicy") == "Never"
-            and other is not pod
-        )
-        if (is_deleting(other) or is_stuck) and not other.spec.node_name:
-            # A nomination counts even if the scheduler has failed to write it.
-            may_be_nominated = other.status.nominated_node_name or other.spec.priority > lowest
-            if may_be_nominated and other.spec.priority >= pod.spec.priority:
-                return False
+        if other.spec.node_name or other.spec.priority < pod.spec.priority or other is pod:
+            continue
+        nominated = other.status.nominated_node_name
+        # A nomination counts even if the scheduler has failed to write it.
+        if is_deleting(other) and (nominated or other.spec.priority > lowest):
+            return False
+        if nominated and other.spec.rest.get("preemptionPolicy") == "Never":
+            reserved.add(nominated)
+    if reserved and reserved.issuperset(_nodes_passing_filters(plane, pod)):
+        return False
     schedulers = filter(is_scheduler, plane.names)
     return not any(is_held_by_custom_plugin(plane, each, pod) for each in schedulers)
 
@@ -98,6 +100,10 @@ def feasible_nodes(plane: ControlPlane, pod: Pod) -> list[str]:
     """Return the names of the nodes on which the pod passes every filter in the stored state."""
     if not pod.spec.node_name and not is_deleting(pod) and not must_be_scheduled(plane, pod):
         return []
+    return _nodes_passing_filters(plane, pod)
+
+
+def _nodes_passing_filters(plane: ControlPlane, pod: Pod) -> list[str]:
     nodes = {each.metadata.name: each for each in plane.objects("Node")}
     placed: PlacedPods = [
         (each, each.spec.node_name)

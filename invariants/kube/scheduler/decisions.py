@@ -280,11 +280,11 @@ def scheduler_eventually_preempts_for_pending_pod(plane: ControlPlane) -> Iterat
             continue
         if spec.rest.get("volumes") or (spec.affinity and spec.affinity.pod):
             continue
+        if spec.rest.get("preemptionPolicy") == "Never":
+            continue  # only an attempt to preempt clears a nomination, such as one from a user
         if nominated := pod.status.nominated_node_name:
             yield f"pod {key} is still Pending and nominated for node {nominated}"
         lower = [p for p in pods if p.spec.node_name and p.spec.priority < spec.priority]
-        if spec.rest.get("preemptionPolicy") == "Never":
-            continue
         for node in sorted({each.spec.node_name for each in lower}):
             victims = {id(each) for each in lower if each.spec.node_name == node}
             remaining = [each for each in _stored(plane) if id(each) not in victims]

@@ -396,6 +396,12 @@ def bound_pods_satisfy_scheduling_constraints(
         and pod.metadata.uid not in unawares | missed | by_hand | enlarged
         and not (pod.metadata.uid in unlabelled and pod.metadata.labels)
     ]
+    # The solver takes a node's name for its missing hostname label, and the scheduler does not.
+    nameless = {each.metadata.name for each in nodes if HOSTNAME_LABEL not in each.metadata.labels}
+    bound = [
+        evolve(pod, spec=evolve(pod.spec, affinity=None)) if pod.spec.node_name in nameless else pod
+        for pod in bound
+    ]
     answer = _solve_ignoring_bindings(*nodes, *bound)
     if not isinstance(answer, Feasible):
         reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))

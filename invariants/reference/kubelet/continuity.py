@@ -12,9 +12,10 @@ from wavetank.invariants.kube.oracle.containers import container_statuses, sandb
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
 from wavetank.invariants.kube.oracle.probes import simulate_probes
-from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
+from wavetank.invariants.kube.oracle.public_facts import clock_of
+from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.reference.kubelet.resizes import find_size_errors
-from wavetank.invariants.reference.oracle.kubelet_syncs import synced_pod_of
+from wavetank.invariants.reference.oracle.kubelet_syncs import synced_pod_of, synced_view
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.node import Node
@@ -23,7 +24,6 @@ from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 _OWN_FIELDS = ("message", "resources", "allocatedResources")
@@ -40,7 +40,7 @@ def kubelet_leaves_healthy_containers_alone(
     """
     process = getattr(action, "process", "")
     node = process.removeprefix(KUBELET_PREFIX)
-    if node == process or node not in before.machines or was_fault_injected(after, "skew clock"):
+    if node == process or node not in before.machines:
         return
     if after.config.running is not None:
         return  # imported containers have no history
@@ -50,9 +50,9 @@ def kubelet_leaves_healthy_containers_alone(
             continue
         pod = synced_pod_of(before, node, new)
         if pod and is_active(pod) and new.stops_since is None:
-            for error in _disturbances(
-                pod, old, new, after.now(after.processes[ProcessName(process)])
-            ):
+            # The clock may have been set back since the sync began.
+            now = max(clock_of(after, process), synced_view(before, node, new.key).now)
+            for error in _disturbances(pod, old, new, now):
                 yield f"{process} {error} of pod {new.key} without a cause"
 
 

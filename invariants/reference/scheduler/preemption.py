@@ -93,7 +93,9 @@ def preemption_victims_are_sufficient_and_minimal(
     for victim in victims:
         if victim[1] != seen.node:
             yield f"{seen.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
-        elif not is_over_limit and attempt.surely_fits(seen.node, [*left, victim]):
+        elif is_over_limit and victim[0].spec.rest.get("volumes"):
+            continue
+        elif attempt.surely_fits(seen.node, [*left, victim]):
             yield (
                 f"{seen.sentence()}, although the preemptor would fit without evicting pod "
                 f"{key_of(victim[0])}"

@@ -19,7 +19,6 @@ from wavetank.invariants.kube.oracle.scheduling import (
     needs_scheduling,
     scheduler_names,
 )
-from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.kube.scheduler.placement import pods_unlabelled_before_binding_seen
 from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
@@ -134,9 +133,8 @@ def scheduler_cycle_assumes_or_requeues_pod(
             yield f"{seen.sentence()}, but skips its cycle, although nothing holds the pod back"
         if failed is None or failed is seen.memory.failed.get(key) or failed.is_error:
             continue
-        if any(
-            key == each and due > seen.view.now + FLUSH_INTERVAL for due, each in process.later
-        ) and not was_fault_injected(after, "skew clock"):
+        timers = {*process.later}.difference(before.processes[seen.process].later)
+        if any(key == each and due > seen.view.now + FLUSH_INTERVAL for due, each in timers):
             yield f"{seen.process} does not retry pod {key} within {FLUSH_INTERVAL} s"
         attempt = Attempt(seen.view, seen.memory, pod)
         for name in filter(attempt.surely_fits, attempt.nodes):

@@ -14,7 +14,8 @@ from tests.invariants.kube.controllers.planted_faults import (
     with_spec,
 )
 from wavetank.defects.bank import defect_named
-from wavetank.extensions import invariants_for
+from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.extensions import invariant_named, invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.api_custom import schema_errors
 from wavetank.model.api.codec import decode
@@ -29,7 +30,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
 from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import read_scenarios
+from wavetank.scenarios.seed_corpus import read_scenarios, read_written
 
 
 def recovered(config, *script):
@@ -138,3 +139,42 @@ def test_an_unchanged_value_may_violate_a_tightened_schema():
 def test_a_generated_scenario(scenario):
     search = ScenarioSearch(Checker.of(KUBE, invariants_for(KUBE)), Random(0))
     assert not search.play(scenario).run.findings
+
+
+WRITTEN = {
+    each.name.partition("/")[2]: each
+    for each in read_written(Path(__file__).with_name("false_alarms.yaml"))
+}
+RESTORE = "restore that undoes a binding"
+
+
+def runs_of(name, invariant=None):
+    """Play a written scenario and its branches, under one invariant or all."""
+    invariants = [invariant_named(KUBE, invariant)] if invariant else invariants_for(KUBE)
+    search = ScenarioSearch(Checker.of(KUBE, invariants), Random(0))
+    return [search.play(each).run for each in WRITTEN[name].expanded()]
+
+
+@pytest.mark.parametrize("name", sorted(WRITTEN.keys() - {RESTORE}))
+def test_a_written_scenario(name):
+    assert not [each.evidence for run in runs_of(name) for each in run.findings]
+
+
+def test_a_kubelet_may_report_on_a_pod_whose_binding_a_restore_undid():
+    (run,) = runs_of(RESTORE, "kubelet_writes_status_only_of_its_own_pods")
+    (pod,) = run.world.objects("Pod")
+    assert (pod.spec.node_name, pod.status.phase, run.findings) == ("", "Running", ())
+
+
+def test_a_restarted_kubelet_admits_pods_at_their_checkpointed_size():
+    for run in runs_of("resize that the status does not list"):
+        assert {pod.status.phase for pod in run.world.objects("Pod")} == {"Running"}
+
+
+@pytest.mark.parametrize("error", ["int('x')", "{}[0]"])
+def test_an_event_handler_that_raises_at_startup_is_a_violation(error):
+    with apply_edits(
+        [SourceEdit("wavetank.model.kubelet.kubelet", "_keys", "(event.key,)", error)]
+    ):
+        (run,) = runs_of("disk that a pod mounts twice")
+    assert [each.invariant.name for each in run.findings] == ["no_step_raises"]
