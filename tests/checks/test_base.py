@@ -442,6 +442,9 @@ def test_the_verdict_says_that_a_changed_remote_chart_was_not_checked(run, value
     headline, *rest = Path("summary.md").read_text().splitlines()
     assert code == 0 and "not checked" in headline and "<skipped" in text
     assert any("not checked: HelmRelease default/db" in line for line in rest)
+    assert "not checked" in run("--skip-remote")[1].splitlines()[-1]
+    (sarif,) = json.loads(run("--skip-remote", "--format=sarif")[1])["runs"]
+    assert "default/db was not checked" in str(sarif["invocations"])
 
 
 @pytest.mark.slow
@@ -511,3 +514,79 @@ def test_a_repair_is_compared_with_the_last_version_that_rendered(judge, edit, f
     commit({"k8s/Chart.yaml": chart, file: [LEFTOVER, idle()]})
     code, new, change = judge({file: "{{ broken"}, {file: [LEFTOVER, idle(image="b:2", **edit)]})
     assert (code, new, len(change["earlier"])) == (len(found), found, 1)
+
+
+BLANK = [idle() | {"kind": "CHANGE_ME"}]
+HEADLESS = "metadata: {name: web}\nspec: {}"
+
+
+@pytest.mark.parametrize(
+    ("old", "folder", "code"),
+    [
+        ({}, "template", 0),
+        ({"k8s/apps/a.yaml": [application("other")]}, "new-app", 0),
+        ({}, "web", 3),
+        ({"k8s/apps/a.yaml": [application("template")]}, "template", 3),
+        ({"k8s/template/a.yaml": [idle()]}, "template", 3),
+    ],
+)
+def test_a_file_to_fill_in_passes_only_if_nothing_deploys_it(judge, old, folder, code):
+    old = {"k8s/other/a.yaml": [settings()], **old}
+    result, _, change = judge(old, {f"k8s/{folder}/a.yaml": BLANK})
+    assert result == code and change["unread" if code else "excluded"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "code", "part"),
+    [
+        ([idle()], HEADLESS, 3, "unread"),
+        ([idle()], "---\n# kind: Deployment", 0, "removed"),
+        (None, HEADLESS, 0, "excluded"),
+        (None, "apiVersion: apps/v1\nkind: Deploy\nmetdata: {}", 2, "unread"),
+        ("\0GITCRYPT", None, 3, "unread"),
+        ("\0GITCRYPT", [obj("Secret", "db")], 0, "uncompared"),
+        ([remote("1") | {"metadata": {"name": "db", "namespace": "db"}}], None, 0, "uncompared"),
+    ],
+)
+def test_a_damaged_or_removed_unread_file_is_stated(judge, old, new, code, part):
+    result, _, change = judge({"k8s/a.yaml": [settings()], "k8s/b.yaml": old}, {"k8s/b.yaml": new})
+    assert (result, len(change[part])) == (code, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not any(map(shutil.which, ("kustomize", "kubectl"))), reason="needs kustomize")
+@pytest.mark.parametrize(("flags", "code"), [((), 3), (("--skip-remote",), 0)])
+def test_dropping_a_remote_base_is_a_change(judge, flags, code):
+    file = "k8s/kustomization.yaml"
+    old = {file: "resources: [a.yaml, 'https://example.com/base']", "k8s/a.yaml": [settings()]}
+    result, _, change = judge(old, {file: "resources: [a.yaml]"}, *flags)
+    assert result == code and change["unread" if code else "excluded"]
+
+
+def test_a_generator_that_becomes_readable_is_not_dropped(judge):
+    def version(generator):
+        spec = {"generators": [generator], "template": application("web")}
+        return {"k8s/set.yaml": [obj("ApplicationSet", "all", "argoproj.io/v1alpha1", spec=spec)]}
+
+    old = version({"pullRequest": {}}) | {"k8s/web/a.yaml": [settings()]}
+    assert judge(old, version({"list": {"elements": [{"a": "b"}]}}))[0] == 0
+
+
+def test_an_edited_application_is_named_although_it_renders_as_before(judge):
+    old, new = application("web"), application("web")
+    new["spec"]["project"] = "shop"
+    change = judge({"k8s/a.yaml": [old], "k8s/web/a.yaml": [settings()]}, {"k8s/a.yaml": [new]})[2]
+    assert change["without_effect"] == ["k8s/a.yaml"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("pod", "is_found"), [({}, True), ({"serviceAccountName": "db"}, False)])
+def test_an_unrelated_role_does_not_excuse_a_wrong_role_label(judge, pod, is_found):
+    rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": ["patch"]}]
+    old = [
+        obj("ClusterRole", "agent", "rbac.authorization.k8s.io/v1", rules=rules),
+        obj("ServiceAccount", "db"),
+        workload(replicas=1, pods=template({"app": "web", "role": "replica"}, pod=pod)),
+    ]
+    found = judge(old, [*old, service(selector={"app": "web", "role": "primary"})])[1]
+    assert ("service-selects-no-pods" in found) == is_found

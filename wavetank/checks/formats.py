@@ -108,6 +108,13 @@ def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
         )
 
 
+def _left_out(checked: CheckResult) -> Iterator[tuple[str, str]]:
+    """Yield each part of a change that passes unchecked, with the reason."""
+    if change := checked.change:
+        yield from ((each.title, each.reason) for each in change.excluded)
+        yield from ((each, "its old version was not read") for each in change.uncompared)
+
+
 def format_sarif(checked: CheckResult) -> str:
     """Return a SARIF 2.1.0 log with all that GitHub's code scanning requires."""
     by_rule: dict[str, list[ReportEntry]] = {}
@@ -134,7 +141,8 @@ def format_sarif(checked: CheckResult) -> str:
             }
         )
     rules = [_sarif_rule(entries) for entries in by_rule.values()]
-    notifications = [{"level": "warning", "message": _sarif_message(text)} for text in checked.gaps]
+    gaps = (*checked.gaps, *(f"{name} was not checked: {why}" for name, why in _left_out(checked)))
+    notifications = [{"level": "warning", "message": _sarif_message(text)} for text in gaps]
     run = {
         "tool": {"driver": {"name": "wavetank", "version": __version__, "rules": rules}},
         "invocations": [
@@ -240,9 +248,9 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
     if checked.gaps:
         case = Xml.SubElement(suite, "testcase", classname=inputs, name="complete check")
         Xml.SubElement(case, "skipped", message="; ".join(checked.gaps))
-    for unread in checked.change.excluded if checked.change else ():
-        case = Xml.SubElement(suite, "testcase", classname=unread.title, name="left out")
-        Xml.SubElement(case, "skipped", message=unread.reason)
+    for title, reason in _left_out(checked):
+        case = Xml.SubElement(suite, "testcase", classname=title, name="left out")
+        Xml.SubElement(case, "skipped", message=reason)
     if not len(suite):
         Xml.SubElement(suite, "testcase", classname=inputs, name="no problem found")
     suite.set("tests", str(len(suite)))

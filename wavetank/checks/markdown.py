@@ -11,7 +11,7 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.formats import ReportEntry, report_entries
 from wavetank.checks.locations import format_location
 from wavetank.checks.runner import CheckResult
-from wavetank.checks.scope import count_unread, format_scope
+from wavetank.checks.scope import format_scope, qualify_pass
 from wavetank.checks.severities import ROUTINE_NOTES
 from wavetank.invariants.plurals import format_count
 from wavetank.support.log_commands import escape_log_commands
@@ -49,8 +49,7 @@ def _verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Seve
         return f"failed, {', '.join(counts)}"
     if checked.is_undecided or checked.result.interrupted:
         return f"undecided, part of the {'change' if new else 'input'} was not checked"
-    if checked.change and checked.change.excluded:
-        counts.append(f"but the change to {count_unread(checked.change.excluded)} was not checked")
+    counts += qualify_pass(checked)
     empty = checked.change and checked.change.why_empty
     return empty or ", ".join((f"no {new}errors", *counts))
 

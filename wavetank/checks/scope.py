@@ -19,6 +19,12 @@ def count_unread(unread: Iterable[Unread]) -> str:
     return " and ".join(format_count(number, noun) for noun, number in nouns.most_common())
 
 
+def qualify_pass(checked: CheckResult) -> list[str]:
+    """Return the clause that ends a passing verdict, if a part of the change was left out."""
+    parts = count_unread(checked.change.excluded if checked.change else ())
+    return [f"but the change to {parts} was not checked"] if parts else []
+
+
 def format_scope(checked: CheckResult) -> str:
     """Return the part of the summary that counts what was checked, skipped and excluded."""
     if checked.change and checked.change.why_empty:

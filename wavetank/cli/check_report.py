@@ -14,7 +14,7 @@ from wavetank.checks.formats import finding_of_counterexample
 from wavetank.checks.locations import ObjectIndex, format_location, object_index
 from wavetank.checks.notes import collect_notes, format_note
 from wavetank.checks.runner import SECONDS_PER_POD, CheckResult
-from wavetank.checks.scope import count_unread, format_scope
+from wavetank.checks.scope import count_unread, format_scope, qualify_pass
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.options import format_skipped
 from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
@@ -266,6 +266,8 @@ def format_summary(checked: CheckResult) -> str:
     counts += [format_count(number, new + noun) for number, noun in numbers if number]
     if checked.accepted:
         counts.append(f"{len(checked.accepted):,} accepted")
+    if not (checked.problems or checked.is_undecided or result.interrupted):
+        counts += qualify_pass(checked)
     done = []
     if days.tried:
         done.append(format_count(len(days.tried), "operation"))

@@ -16,9 +16,12 @@ from wavetank.checks.comparison.retired import is_leftover
 from wavetank.checks.comparison.revision import Revision, read_revision
 from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.comparison.unread import (
+    damaged_files,
+    dropped_parts,
     is_touched,
     judge_touched,
     moved_revisions,
+    only_in_base,
     removed_unread,
     without_history,
 )
@@ -28,6 +31,7 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.runner import CheckOptions, CheckResult
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository
+from wavetank.manifests.repository.kustomize import FILE_NAMES
 from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
 from wavetank.support.deadlines import time_limit
 
@@ -64,10 +68,13 @@ class _Comparison:
     def run(self) -> CheckResult:
         """Judge all environments. An interrupt keeps the results so far."""
         options, results, is_interrupted = self.options, list[tuple[str, CheckResult]](), False
-        unknown = tuple(without_history(options.paths, self.versions.new, self.revision))
+        unknown = (
+            *without_history(options.paths, self.versions.new, self.revision),
+            *damaged_files(self.versions.pairs, self.versions.new, self.revision),
+        )
         earlier = tuple(f"{name} at {commit}" for name, commit in self.versions.earlier.items())
         scopes = [
-            ChangeScope("", unread=unknown, earlier=earlier),
+            evolve(_scope_of(unknown), earlier=earlier),
             *map(_objects_of, self.versions.pairs),
         ]
         try:
@@ -78,8 +85,12 @@ class _Comparison:
         except KeyboardInterrupt:
             is_interrupted = True
         scope = _merged(str(self.revision), scopes)
+        stated = {*scope.repaired, *(each.title for each in (*scope.unread, *scope.excluded))}
+        gone = (e for e in only_in_base(self.versions.pairs) if not self.versions.is_deferred(e))
+        scope = evolve(scope, uncompared=tuple(e.title for e in gone if e.title not in stated))
         if not scope.unread:
-            scope = evolve(scope, without_effect=tuple(self._without_effect(bool(scope.releases))))
+            has_effect = bool(scope.releases or scope.excluded or scope.uncompared)
+            scope = evolve(scope, without_effect=tuple(self._without_effect(has_effect)))
         merged = merge_results(results) if results else options.empty_result()
         return evolve(
             merged,
@@ -101,13 +112,15 @@ class _Comparison:
         for pair in self.versions.pairs:
             for name, each in (*pair.before.items(), *pair.after.items()):
                 (altered if name in pair.changed else sources).add(each.place.file)
+            sources.update(each.owner.place.file for each in pair.new.releases if each.owner)
         sources, altered = (set(map(os.path.realpath, each)) for each in (sources, altered))
         tops = list(map(os.path.realpath, self.options.paths))
         for path in map(Path, sorted(self.revision.files.keys() - altered)):
             is_input = path.suffix in (*SUFFIXES, ".tpl") and any(map(path.is_relative_to, tops))
             charts = [each for each in path.parents if is_input and (each / "Chart.yaml").exists()]
             is_template = charts and charts[0] / "templates" in path.parents and path.name[0] != "_"
-            if is_template or (not has_effect and (charts or str(path) in sources)):
+            is_source = str(path) in sources or (is_input and path.name in FILE_NAMES)
+            if is_template or (not has_effect and (charts or is_source)):
                 yield os.path.relpath(path)
 
     def _judge(self, pair: Pair, results: list[tuple[str, CheckResult]]) -> Iterator[ChangeScope]:
@@ -129,6 +142,7 @@ class _Comparison:
         loose = [each for each in versions.old.unread if not each.place.release]
         before = [*(old if pair.is_upgrade else ()), *loose]
         touched, untouched = [*removed_unread(pair, versions.new), *moved_revisions(pair)], []
+        touched += (e for e in dropped_parts(pair, versions.new) if not versions.is_deferred(e))
         for each in (each for each in new if not versions.is_deferred(each)):
             if not is_touched(each, before, self.revision):
                 untouched.append(each)
@@ -137,12 +151,15 @@ class _Comparison:
                 touched.append(evolve(each, obstacle=Obstacle.EXCLUDED, reason=reason))
             else:
                 touched.append(judge_touched(each, before, pair))
-        return ChangeScope(
-            "",
-            unread=tuple(each for each in touched if each.obstacle is not Obstacle.EXCLUDED),
-            excluded=tuple(each for each in touched if each.obstacle is Obstacle.EXCLUDED),
-            untouched=tuple(untouched),
-        )
+        return evolve(_scope_of(touched), untouched=tuple(untouched))
+
+
+def _scope_of(touched: Sequence[Unread]) -> ChangeScope:
+    return ChangeScope(
+        "",
+        unread=tuple(each for each in touched if each.obstacle is not Obstacle.EXCLUDED),
+        excluded=tuple(each for each in touched if each.obstacle is Obstacle.EXCLUDED),
+    )
 
 
 def _objects_of(pair: Pair) -> ChangeScope:

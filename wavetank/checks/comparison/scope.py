@@ -27,6 +27,7 @@ class ChangeScope:
     - ``without_effect``: its manifests and templates that yield the same objects as before, if any.
     - ``unread``: what it touches that could not be read. ``excluded``: the same, by choice.
     - ``untouched``: what could not be read either, but is the same in the base.
+    - ``uncompared``: what could not be read in the base, and is now removed or readable.
     - ``existing``, ``resolved``: the findings of the base that remain, and those that are gone.
     """
 
@@ -46,6 +47,7 @@ class ChangeScope:
     resolved: tuple[ManifestFinding, ...] = ()
     repaired: tuple[str, ...] = ()
     earlier: tuple[str, ...] = ()
+    uncompared: tuple[str, ...] = ()
 
     @property
     def why_empty(self) -> str:
@@ -54,6 +56,8 @@ class ChangeScope:
             return ""
         if self.excluded:
             return "not checked, the change touches only input that is left out"
+        if self.uncompared:
+            return "not checked, the change only removes input that was not read"
         if self.without_effect or self.earlier:
             return "the change alters no rendered object"
         return "the change touches no manifest"
@@ -90,6 +94,7 @@ class ChangeScope:
         for label, names in (
             ("does not render in the base, so compared with", self.earlier),
             ("checked as a first install, since the base does not render", self.repaired),
+            ("removed or replaced, and not read in the base", self.uncompared),
             ("changed, but its kind is not simulated", self.unmodelled),
             ("changed, but renders as before (with these values)", self.without_effect),
             ("changed, but not checked", [f"{e.title} ({e.reason})" for e in self.excluded]),

@@ -5,11 +5,13 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 
 from attrs import evolve
 
 from wavetank.checks.comparison.pairing import Pair
 from wavetank.checks.comparison.revision import Revision
+from wavetank.invariants.statements import facts_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import Repository
 from wavetank.manifests.unread import Obstacle, Unread
@@ -65,6 +67,52 @@ def removed_unread(pair: Pair, new: Repository) -> Iterator[Unread]:
                 and each.digest not in digests
             ):
                 yield evolve(each, reason=f"the change removes it, and {each.reason}")
+
+
+def dropped_parts(pair: Pair, new: Repository) -> Iterator[Unread]:
+    """Yield the remote bases and encrypted files that an otherwise unchanged release loses."""
+    now, digests = {each.name: each for each in pair.new.releases}, {e.digest for e in new.unread}
+    added = now.keys() - {each.name for each in pair.old.releases}
+    parents = {owner.place.release for name in added if (owner := now[name].owner)}
+    for release in (each for each in pair.old.releases if pair.is_upgrade and each.name in now):
+        kept = now[release.name]
+        is_changed = any(e.title in pair.changed for e in (*release.documents, *kept.documents))
+        if is_changed or release.name in parents:
+            continue  # the part may have become readable, or go with its application
+        for each in release.unread:
+            if (
+                (each.title == release.name or each.kinds)
+                and each.obstacle in (Obstacle.UNAVAILABLE, Obstacle.EXCLUDED)
+                and each.digest not in digests
+                and all(other.title != each.title for other in kept.unread)
+            ):
+                yield evolve(each, reason=f"the change removes an unread part: {each.reason}")
+
+
+def only_in_base(pairs: Sequence[Pair]) -> Iterator[Unread]:
+    """Yield the base's unread input that the change removes, or makes readable."""
+    new = Repository(tuple(each.new for each in pairs)).unread
+    known = {key for each in new for key in (each.title, each.digest) if key}
+    old = Repository(tuple(each.old for each in pairs if each.is_upgrade)).unread
+    return (each for each in old if known.isdisjoint((each.title, each.digest)))
+
+
+def damaged_files(pairs: Sequence[Pair], new: Repository, revision: Revision) -> Iterator[Unread]:
+    """Yield the changed files that are ignored, although they were manifests or look like one."""
+    emptied = {os.path.realpath(p.before[name].place.file) for p in pairs for name in p.removed}
+    for name in (name for each in new.passed_over for name in facts_of(each).names):
+        if (path := os.path.realpath(name)) not in revision.files:
+            continue
+        text = re.sub("#.*", "", Path(path).read_text("utf-8-sig", "replace"))
+        keys, place = set(re.findall(r"(?m)^(\w+):", text)), SourceLocation(name, 1, 1)
+        if {"apiVersion", "kind"} <= keys or not re.search(r"\w", text):
+            continue  # it configures a tool, or is commented out
+        if path in emptied:
+            fix = "restore its apiVersion and kind, or delete the file"
+            yield Unread(f"file {name}", "it is no longer a manifest", place, fix)
+        elif "metadata" in keys and keys & {"spec", "data"}:
+            reason = "it lacks apiVersion and kind"
+            yield Unread(f"file {name}", reason, place, obstacle=Obstacle.EXCLUDED)
 
 
 def moved_revisions(pair: Pair) -> Iterator[Unread]:

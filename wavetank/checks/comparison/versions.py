@@ -13,6 +13,7 @@ from wavetank.checks.comparison.last_rendered import MAX_ANCESTORS, with_last_re
 from wavetank.checks.comparison.pairing import Pair, pair_environments
 from wavetank.checks.comparison.retired import without_retired
 from wavetank.checks.comparison.revision import Revision
+from wavetank.checks.comparison.scaffolds import without_scaffolds
 from wavetank.manifests.documents import Document, digest_of, relocate
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.repository import (
@@ -119,7 +120,7 @@ class Versions:
 
     def _read(self, tree: FileTree | None) -> Repository:
         self._renderer.seen = set()
-        return read_repository(self._paths, self._renderer, tree)
+        return without_scaffolds(read_repository(self._paths, self._renderer, tree), self._revision)
 
     def _with_last_rendered(self, old: Repository) -> Repository:
         def read_ancestors() -> Iterator[tuple[str, Repository]]:

@@ -213,7 +213,8 @@ def _has_one_node(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
         if volume.metadata.name == claim.spec.rest.get("volumeName"):
             terms = within(volume.spec.rest, "nodeAffinity", "required").get("nodeSelectorTerms")
             rules = (each for term in terms or () for each in term.get("matchExpressions") or ())
-            hosts = {v for e in rules if e["key"] == HOSTNAME_LABEL for v in e.get("values") or ()}
+            pins = (e for e in rules if (e["key"], e["operator"]) == (HOSTNAME_LABEL, "In"))
+            hosts = {value for each in pins for value in each["values"]}
             return len(hosts) == 1
     return False
 

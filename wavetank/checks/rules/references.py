@@ -172,7 +172,12 @@ def _judge_empty_service(
             continue
         if any(key in each.labels for key in lacking):
             is_role = all("role" in key and _ROLE_LABEL.search(wanted[key]) for key in lacking)
-            if is_role and grants(manifests, ("patch", "update"), ("pods",)):
+            has_account = any(
+                w.spec.rest.get("serviceAccountName")
+                for w in workloads
+                if w.namespace == meta.namespace
+            )
+            if is_role and has_account and grants(manifests, ("patch", "update"), ("pods",)):
                 return None, ""  # the template has the role with which a pod starts
             continue
         if sets_labels(manifests, each, lacking):

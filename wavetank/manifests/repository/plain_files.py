@@ -8,8 +8,9 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from wavetank.invariants.statements import state
 from wavetank.manifests.documents import Document, split_documents
-from wavetank.manifests.kind_lookup import is_misspelt_kind
+from wavetank.manifests.kind_lookup import GROUPS_WITHOUT_DOT, is_misspelt_kind
 from wavetank.manifests.located_yaml import Defect, Excerpt, LocatedError, ReaderWarning
 from wavetank.manifests.repository.contents import RENDER_FIX, Release
 from wavetank.manifests.repository.substitution import substitute_known
@@ -97,7 +98,7 @@ def read_file(space: Workspace, name: str) -> Release:
     found = space.renderer.once(("file", name, text), lambda: _read_manifests(name, text))
     is_own = name.endswith(".wavetank.yaml")
     if not (found.documents or found.unread or is_own) and any(split_text(text)):
-        space.passed_over.append(f"{name}: not a manifest")
+        space.passed_over.append(state(f"{name}: not a manifest", names=[name]))
     return found
 
 
@@ -171,5 +172,6 @@ def _configures_tool(document: Document) -> bool:
         return True
     is_tool = document.kind == "Config" or bool(_TOOL_API.match(document.get("apiVersion")))
     if "metadata" not in document.item.value and document.kind.isalpha():  # it has no API group
-        is_tool = is_tool or not is_misspelt_kind(document.kind)
+        is_core = document.get("apiVersion").partition("/")[0] in filter(None, GROUPS_WITHOUT_DOT)
+        is_tool = is_tool or not (is_core or is_misspelt_kind(document.kind))
     return is_tool and not document.is_built_in

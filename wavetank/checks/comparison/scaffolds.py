@@ -1,0 +1,55 @@
+"""Leaves out the changed files that people copy and fill in, and that nothing deploys."""
+
+from __future__ import annotations
+
+import os
+import re
+
+from attrs import evolve
+
+from wavetank.checks.comparison.revision import Revision
+from wavetank.manifests.documents import Document
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.repository import Release, Repository
+from wavetank.manifests.unread import Obstacle, Unread
+
+_BLANK = re.compile(r"(?i:(change|replace|fill)[-_]?me(?![a-z]))|^(TODO|TBD|FIXME|<.+>)$")
+"""A value for a person to replace. A pipeline may well deploy a file with ``${NAME}``."""
+
+_PATH = re.compile(r"(?i)template|skel|scaffold|boilerplate|example|sample")
+
+
+def without_scaffolds(repository: Repository, revision: Revision) -> Repository:
+    """Return it with these files as left out. A file that was complete in the base is none."""
+    releases = [release for each in repository.environments for release in each.releases]
+    deployed = {
+        d.place.file for each in releases if each.owner or each.tool for d in each.documents
+    }
+    has_deployers = any(each.owner and each.documents for each in releases)
+
+    def is_scaffold(document: Document) -> bool:
+        kind = document.get("kind")
+        blank = _BLANK.search(kind) or _BLANK.search(document.name)
+        if not blank or (path := os.path.realpath(document.place.file)) not in revision.files:
+            return False
+        if (old := revision.files[path]) and blank[0] not in os.fsdecode(old):
+            return False
+        is_named = _PATH.search(os.path.relpath(path, revision.root))
+        return bool(is_named or (has_deployers and _BLANK.search(kind)))
+
+    documents = (d for each in releases if not each.is_literal for d in each.documents)
+    if not (files := {each.place.file for each in documents if is_scaffold(each)} - deployed):
+        return repository
+
+    def rest_of(release: Release) -> Release:
+        own = sorted(files & {each.place.file for each in release.documents})
+        kept = tuple(each for each in release.documents if each.place.file not in files)
+        return evolve(release, documents=kept, unread=(*release.unread, *map(_left_out, own)))
+
+    found = (evolve(e, releases=tuple(map(rest_of, e.releases))) for e in repository.environments)
+    return evolve(repository, environments=tuple(found))
+
+
+def _left_out(file: str) -> Unread:
+    reason, place = "it is a template that nothing deploys", SourceLocation(file, 1, 1)
+    return Unread(f"file {file}", reason, place, is_invalid=True, obstacle=Obstacle.EXCLUDED)
