@@ -157,6 +157,14 @@ MIN_LIKENESS = 0.8
 """The similarity from which a label value counts as a misspelling of another."""
 
 
+def _may_relabel_pods(manifests: Manifests, namespace: str) -> bool:
+    """Most repositories grant that to something, so the namespace must use RBAC itself."""
+    users = (w for w in all_pod_sources(manifests) if w.spec.rest.get("serviceAccountName"))
+    roles = (each.metadata for each in manifests.of_kind("Role"))
+    uses_rbac = any(each.namespace == namespace for each in (*users, *roles))
+    return uses_rbac and grants(manifests, ("patch", "update"), ("pods",))
+
+
 def _judge_empty_service(
     manifests: Manifests, service: Any, near: Sequence[Workload]
 ) -> tuple[Severity | None, str]:
@@ -172,12 +180,7 @@ def _judge_empty_service(
             continue
         if any(key in each.labels for key in lacking):
             is_role = all("role" in key and _ROLE_LABEL.search(wanted[key]) for key in lacking)
-            has_account = any(
-                w.spec.rest.get("serviceAccountName")
-                for w in workloads
-                if w.namespace == meta.namespace
-            )
-            if is_role and has_account and grants(manifests, ("patch", "update"), ("pods",)):
+            if is_role and _may_relabel_pods(manifests, meta.namespace):
                 return None, ""  # the template has the role with which a pod starts
             continue
         if sets_labels(manifests, each, lacking):
