@@ -1,12 +1,21 @@
 """A clock that only the test advances, for timers, deadlines and the hang detector."""
 
 import signal
+import time
 
 from wavetank.support import deadlines
 from wavetank.support.deadlines import Clock, Usage
 
 HANG_SECONDS = 300
 """The timeout of a wait for an event. It only turns a hang into a failure."""
+
+
+def eventually(condition):
+    """Wait until the condition holds, and fail after ``HANG_SECONDS``."""
+    deadline = time.monotonic() + HANG_SECONDS
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
 
 
 class ManualClock(Clock):

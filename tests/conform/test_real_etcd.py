@@ -6,18 +6,27 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from attrs import evolve
 
 from tests.clock import HANG_SECONDS
 from wavetank.conform.etcd.releases import DIFFERENCES, emulate_release
+from wavetank.conform.etcd.sequences import sequences
 from wavetank.defects.bank import defect_named, put_back
-from wavetank.model.etcd.requests import Put, Txn
+from wavetank.model.etcd.lease_requests import LeaseGrant
+from wavetank.model.etcd.requests import Compact, Put, Txn
+from wavetank.model.etcd.watch_stream import WatchCreate
 from wavetank.real_etcd.server import find_binary
 from wavetank.support.errors import BadInput
 
 
+def with_long_leases(steps: list[Any]) -> list[Any]:
+    """A real lease expires in real time, and the model's does not."""
+    return [evolve(s, ttl=max(s.ttl, 600)) if isinstance(s, LeaseGrant) else s for s in steps]
+
+
 @pytest.fixture(scope="module")
 def real() -> Iterator[Any]:
-    pytest.importorskip("aetcd", reason="no client of etcd: pip install 'wavetank[etcd]'")
+    pytest.importorskip("aetcd", reason="no client of etcd: pip install aetcd")
     from wavetank.conform.etcd.differential import QUOTA_FLAG, start_etcd_with_client
 
     try:
@@ -30,7 +39,11 @@ def real() -> Iterator[Any]:
         pytest.MonkeyPatch.context() as patch,
     ):
         client.timeout = HANG_SECONDS
-        patch.setattr("wavetank.conform.etcd.watch_comparison.RESPONSE_TIMEOUT", 30)
+        patch.setattr("wavetank.conform.etcd.watch_comparison.RESPONSE_TIMEOUT", HANG_SECONDS)
+        patch.setattr(
+            "wavetank.conform.etcd.differential.sequences",
+            lambda: sequences().map(with_long_leases),
+        )
         yield server, client
 
 
@@ -41,6 +54,21 @@ def test_the_model_answers_as_a_real_etcd(real: Any) -> None:
     outcome = run_random_sequences(*real, requests=400, first_seed=0)
     assert outcome.found is None
     assert outcome.asked.total() >= 400
+
+
+@pytest.mark.parametrize("ttl", [0, -1])
+def test_a_lease_gets_the_minimum_ttl(real: Any, ttl: int) -> None:
+    from wavetank.conform.etcd.comparison import SequenceComparison
+
+    assert SequenceComparison(*real).run([LeaseGrant(ttl, 1)]) is None
+
+
+def test_a_compaction_waits_for_a_slow_watch(real: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    from wavetank.conform.etcd.comparison import SequenceComparison
+
+    monkeypatch.setattr("wavetank.conform.etcd.watch_comparison.CATCH_UP_SECONDS", 0.005)
+    steps = [Put("a", "1"), Put("a", "2"), WatchCreate("b", start_revision=2), Compact(3)]
+    assert SequenceComparison(*real).run(steps) is None
 
 
 def test_a_wrong_model_is_found_out(real: Any) -> None:
@@ -69,7 +97,6 @@ def test_a_difference_that_does_not_repeat_is_told(
     assert outcome.once[0].difference.words == "too late"
 
 
-@pytest.mark.slow
 def test_a_difference_is_known_of_the_releases_before_its_end() -> None:
     at_compaction = DIFFERENCES[0]
     assert at_compaction.is_in((3, 5, 17))

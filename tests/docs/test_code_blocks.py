@@ -63,8 +63,8 @@ def matches(shown: str, printed: str) -> bool:
 
 def run(command: str, project: Path) -> tuple[int, str]:
     """Run a shell command in the project. Return its exit code and all of its output."""
-    if not re.search(r"--(steps|budget|timeout)\b", command):  # the default ends after 30 s
-        command = command.replace("wavetank hunt ", "wavetank hunt --timeout 10m ")
+    if not re.search(r"--(steps|budget|timeout)\b", command):  # the defaults are short
+        command = re.sub(r"wavetank (hunt|feasible|prove) ", r"\g<0>--timeout 10m ", command)
     environment = {
         "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
         "PYTHONPATH": str(project if (project / "wavetank").is_dir() else ROOT),

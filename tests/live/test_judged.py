@@ -8,10 +8,11 @@ from typing import Any
 
 import pytest
 
+from tests.clock import HANG_SECONDS, eventually
 from wavetank.cli import main
 from wavetank.live.checker import check_history
 from wavetank.live.divergence import explain_divergence
-from wavetank.live.history import HistoryLine, entries_of
+from wavetank.live.history import HistoryLine, HistoryRecorder, entries_of
 
 
 def recorded(name: str) -> list[HistoryLine]:
@@ -100,20 +101,39 @@ def test_another_kind_of_history_is_bad_input(tmp_path: Path) -> None:
     assert main(["live", "--history", str(path)]) == 2
 
 
+@pytest.fixture
+def untimed_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A live run lasts until it has a fault and enough responses, and waits for the final state."""
+    pytest.importorskip("aetcd", reason="no client of etcd: pip install aetcd")
+    from wavetank.live import run
+
+    history, record = HistoryRecorder(), run._record_final_state
+
+    def is_enough() -> bool:
+        lines = list(history.lines)
+        return any(e["f"] == "heal" for e in lines) and sum(e["type"] == "ok" for e in lines) > 10
+
+    def record_patiently(*arguments: Any) -> None:
+        monkeypatch.setattr("wavetank.live.maintenance.TIMEOUT", HANG_SECONDS)
+        monkeypatch.setattr("wavetank.live.watchers.IDLE_TIMEOUT", HANG_SECONDS)
+        record(*arguments)
+
+    monkeypatch.setattr(run, "HistoryRecorder", lambda: history)
+    monkeypatch.setattr(run, "_wait", lambda *_: eventually(is_enough))
+    monkeypatch.setattr(run, "_record_final_state", record_patiently)
+    monkeypatch.setattr(run, "RECOVERY_TIMEOUT", HANG_SECONDS)
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("untimed_run")
 def test_a_real_cluster_keeps_its_promises(wavetank: Callable[..., Any], tmp_path: Path) -> None:
-    pytest.importorskip("aetcd", reason="no client of etcd: pip install 'wavetank[etcd]'")
     # No kill: now and then that does make a member of 3.5.1 lose a write.
-    for seconds in ("2", "20"):  # a busy machine may answer too few requests in the shorter time
-        options = ("--seconds", seconds, "--faults", "isolate", "--json", "--save", str(tmp_path))
-        done = wavetank("live", *options)
-        if "no etcd" in done.stderr:
-            pytest.skip(done.stderr)
-        assert done.returncode in (0, 3), done.stdout + done.stderr
-        said = json.loads(done.stdout)
-        if done.returncode == 0 and said["requests"]["ok"] > 10:
-            break
+    done = wavetank("live", "--faults", "isolate", "--json", "--save", str(tmp_path))
+    if "no etcd" in done.stderr:
+        pytest.skip(done.stderr)
     assert done.returncode == 0, done.stdout + done.stderr
+    said = json.loads(done.stdout)
     assert said["requests"]["ok"] > 10
+    assert said["faults"]["isolate"]
     again = wavetank("linearizable", said["saved"])
     assert again.returncode == 0, again.stdout

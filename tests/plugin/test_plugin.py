@@ -26,6 +26,8 @@ def member_2_keeps_out(group):
         yield f"member 2 is in term {node.term}"
 """
 
+HUNT_OWN = ("--tank-invariant", "member_2_keeps_out", "--tank-steps", "2000")
+
 MACHINE = """
 from hypothesis import Phase, settings
 
@@ -103,7 +105,7 @@ def test_a_trace_that_breaks_without_its_defect_fails(session: pytest.Pytester) 
     """As when a defect has got into the model: the clean model breaks it as well."""
     session.makepyfile(mine=OWN_INVARIANT)
     own = ("--tank-invariants", "mine.py")
-    _run(session, *own, "--tank-invariant", "member_2_keeps_out").assert_outcomes(failed=1)
+    _run(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
     (clean,) = (session.path / "traces").iterdir()
     parts = json.loads(clean.read_text())
     (session.path / "traces" / "with.json").write_text(json.dumps({**parts, "defect": "R8"}))
@@ -236,7 +238,7 @@ def test_the_trace_of_an_own_invariant_fails_where_that_is_not_loaded(
     """The file's name is unique: a forked session inherits what other tests have loaded."""
     session.makepyfile(keeps_out=OWN_INVARIANT)
     own = ("--tank-invariants", "keeps_out.py")
-    _run(session, *own, "--tank-invariant", "member_2_keeps_out").assert_outcomes(failed=1)
+    _run(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
     result = _run(session)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*the trace needs --with keeps_out.py*"])

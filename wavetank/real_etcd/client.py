@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
+from http.client import HTTPConnection, HTTPException
 from queue import Empty, SimpleQueue
 from threading import Thread
 from typing import Any
@@ -81,7 +83,7 @@ class EtcdClient:
     """One connection. ``token`` is the auth token from the latest ``Authenticate``, or ""."""
 
     def __init__(self, address: str, timeout: float = TIMEOUT) -> None:
-        self.timeout = timeout
+        self._address, self.timeout = address, timeout
         self.channel = grpc.insecure_channel(address, options=_OPTIONS)
         self.token = ""
         services = (
@@ -124,6 +126,16 @@ class EtcdClient:
     def watches(self) -> WatchStreamClient:
         """Open a new watch stream."""
         return WatchStreamClient(self._method("Watch"))
+
+    def has_slow_watchers(self) -> bool:
+        """Return whether the server's metrics show a watch that is behind the current revision."""
+        try:
+            with closing(HTTPConnection(self._address, timeout=self.timeout)) as connection:
+                connection.request("GET", "/metrics")
+                metrics = connection.getresponse().read()
+        except (OSError, HTTPException) as error:
+            raise ServerUnavailable(str(error)) from None
+        return bool(re.search(rb"(?m)^etcd_debugging_mvcc_slow_watcher_total [1-9]", metrics))
 
     def close(self) -> None:
         """Close the connection."""

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.clock import HANG_SECONDS
+from tests.clock import HANG_SECONDS, eventually
 from tests.support.real_programs import program
 from wavetank.support.errors import BadInput
 
@@ -98,13 +98,6 @@ def manager(tmp_path, monkeypatch):
     monkeypatch.delattr("os.memfd_create", raising=False)  # as in conda's Python
     with closing(Manager(tmp_path)) as made:
         yield made
-
-
-def eventually(condition):
-    deadline = time.monotonic() + HANG_SECONDS
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
 
 
 def assert_real_time(group, reason):

@@ -6,12 +6,11 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import pytest
 
-from tests.clock import HANG_SECONDS
+from tests.clock import eventually
 from tests.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
@@ -29,13 +28,6 @@ with open(sys.argv[1] + ".part", "w") as file:
 os.rename(file.name, sys.argv[1])
 time.sleep(600)
 """
-
-
-def eventually(condition):
-    deadline = time.monotonic() + HANG_SECONDS
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
 
 
 def are_gone(pids: Path):

@@ -5,13 +5,15 @@ import signal
 import sys
 from contextlib import nullcontext
 from itertools import count
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 pytest.importorskip("h11", reason="pip install h11")
 
-from tests.operators.process.test_clock import URL, eventually, linux
+from tests.clock import eventually
+from tests.operators.process.test_clock import URL
 from tests.operators.process.test_process_hunt import KILL, after_creation, hunt_for
 from wavetank.operators.process import group
 from wavetank.operators.process.group import GroupUsage, ProcessGroup
@@ -53,7 +55,7 @@ def test_waiting_for_a_response_is_not_idle(traffic):
     assert second_lap(FakeProcess(), traffic=traffic) == Lap(True, 0, 0)
 
 
-@linux
+@pytest.mark.skipif(not Path("/proc/self/schedstat").exists(), reason="no scheduler statistics")
 def test_a_new_child_is_seen_at_once(tmp_path, monkeypatch):
     monkeypatch.setattr(group, "monotonic", lambda: 1000.0)  # no periodic scan
     program = (

@@ -31,7 +31,7 @@ RESPONSE_TIMEOUT = 1.0
 """Seconds to wait for an expected response before it counts as missing."""
 
 CATCH_UP_SECONDS = 0.15
-"""Seconds within which a watch from a past revision catches up (``syncWatchersLoop``: 0.1)."""
+"""Seconds between checks that a watch from the past has caught up (``syncWatchersLoop``: 0.1)."""
 
 WatchOutput = WatchedEvent | WatchResponse
 """One item of a watch's output: an event, or a response such as created or cancelled."""
@@ -112,20 +112,36 @@ class WatchComparison:
             self._real = self._client.watches()
             self._token = self._client.token
         if isinstance(request, WatchProgress):
-            time.sleep(max(0.0, self._synced_at - time.monotonic()))
+            self._await_catch_up()
         if isinstance(request, WatchCreate) and request.start_revision:
             self._synced_at = time.monotonic() + CATCH_UP_SECONDS
         self.expected.ask(request, store, user)
         self._real.say(request)
         return self.settled()
 
+    def _await_catch_up(self) -> None:
+        """Wait for watches from past revisions, which catch up silently if they have no events."""
+        if not self._synced_at:
+            return
+        time.sleep(max(0.0, self._synced_at - time.monotonic()))
+        self._synced_at = waited = 0.0
+        while waited < RESPONSE_TIMEOUT and self._client.has_slow_watchers():
+            time.sleep(CATCH_UP_SECONDS)
+            waited += CATCH_UP_SECONDS
+
+    def _is_behind(self) -> bool:
+        """Return whether predicted responses are missing, and all others have matched."""
+        pairs = [(self.heard[of], told) for of, told in self.expected.told.items()]
+        is_short = any(len(heard) < len(told) for heard, told in pairs)
+        return is_short and all(heard == told[: len(heard)] for heard, told in pairs)
+
     def settled(self, before_compaction: bool = False) -> str:
         """Wait for the responses that the model predicts. Return the difference, or ""."""
         if self._real is None:
             return ""
         if before_compaction:
-            time.sleep(max(0.0, self._synced_at - time.monotonic()))
-        while any(len(self.heard[of]) < len(told) for of, told in self.expected.told.items()):
+            self._await_catch_up()
+        while self._is_behind():
             response = self._real.hear(RESPONSE_TIMEOUT)
             if response is None:
                 break
