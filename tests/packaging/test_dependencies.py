@@ -3,6 +3,7 @@
 ``make test-lowest`` and ``make test-newest`` run this file on other versions.
 """
 
+import subprocess
 import sys
 import tomllib
 
@@ -50,3 +51,21 @@ def test_a_client_is_served(wavetank):
     client = ROOT / "tests/compat/releases/c07ea808/recordings/client.py"
     done = wavetank("serve", "--no-save", "--", sys.executable, str(client))
     assert (done.returncode, done.stdout.split()[:4]) == (0, ["POST", "201", "GET", "200"])
+
+
+WITHOUT_EXTRAS = """
+import sys
+extras = "h11 trustme cel distributed aetcd grpc cryptography kopf kubernetes time_machine wsproto"
+sys.modules.update(dict.fromkeys(extras.split()))
+from wavetank.cli import main
+assert main(["completion", "bash"]) == 0  # imports every command
+for command in ("confirm a.json --real bin", "hunt --real bin", "serve -- true"):
+    assert main(command.split()) == 2
+"""
+
+
+@pytest.mark.slow
+def test_a_missing_extra_is_named_and_breaks_no_other_command():
+    command = [sys.executable, "-c", WITHOUT_EXTRAS]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    assert (done.returncode, done.stderr.count("pip install h11")) == (0, 3), done.stderr

@@ -6,18 +6,22 @@ import argparse
 import json
 from collections import Counter
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from attrs import asdict
 
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import print_line, print_result, print_stderr, status
 from wavetank.extensions import load_extensions
-from wavetank.real.confirm import DEFAULT_REPEATS, Confirmation, Verdict, confirm
+from wavetank.real import DEFAULT_REPEATS
 from wavetank.real.releases import Release, find_release
 from wavetank.support.errors import BadInput
+from wavetank.support.extras import require_package
 from wavetank.traces.trace_file import read_trace
 from wavetank.variants.restrictions import parse_names
+
+if TYPE_CHECKING:
+    from wavetank.real.confirm import Confirmation
 
 EPILOG = """\
 examples:
@@ -66,6 +70,9 @@ def add_to(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Re-enact each trace, and print its verdict."""
+    require_package("confirm", "h11")
+    from wavetank.real.confirm import Verdict
+
     if options.repeats < 1:
         raise BadInput(f"--repeats {options.repeats}: expected 1 or more")
     load_extensions(options.extensions)
@@ -96,6 +103,8 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _confirm_file(path: Path, release: Release, options: argparse.Namespace) -> Confirmation:
+    from wavetank.real.confirm import confirm
+
     trace, components = read_trace(path), parse_names(options.components)
     with status(f"re-enacting {path.name}"):
         try:

@@ -15,6 +15,7 @@ from wavetank.cli.terminal import logged_status, print_line, print_result
 from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.support.extras import require_package
 from wavetank.traces.saving import ProvisionalTraces, save_traces
 from wavetank.variants.restrictions import parse_names
 
@@ -54,6 +55,7 @@ def hunt_real(
     workers: Callable[[], tuple[TaskPool | None, int]],
 ) -> int:
     """Run the hunt that ``words`` describe, print each finding as it comes, and save its trace."""
+    require_package("--real", "h11")
     from wavetank.real.hunt import run_real_hunt
 
     folder, began = trace_folder_of(options), time.monotonic()

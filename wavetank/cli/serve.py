@@ -27,6 +27,7 @@ from wavetank.cli.terminal import print_line, print_result
 from wavetank.extensions import load_extensions
 from wavetank.invariants.plurals import format_count
 from wavetank.support.errors import BadInput
+from wavetank.support.extras import require_package
 from wavetank.support.interrupts import defer_interrupts
 from wavetank.support.watchdog import release, watch
 
@@ -171,15 +172,12 @@ def add_to(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Serve until the client command exits or the process is interrupted."""
-    try:
-        from wavetank.serve.cluster import serving
-        from wavetank.serve.faults import FaultOptions, parse_fault, validate_fault_names
-        from wavetank.serve.recorded_session import divergences_by_client, read_session
-        from wavetank.serve.webhook_client import parse_service_port
-    except ModuleNotFoundError as error:
-        if error.name != "h11":
-            raise
-        raise BadInput("serve needs h11, which is not installed: pip install h11") from None
+    require_package("serve", "h11")
+    from wavetank.serve.cluster import serving
+    from wavetank.serve.faults import FaultOptions, parse_fault, validate_fault_names
+    from wavetank.serve.recorded_session import divergences_by_client, read_session
+    from wavetank.serve.webhook_client import parse_service_port
+
     if not 0 <= options.port < 65536:
         raise BadInput(f"--port {options.port}: expected a port from 0 to 65535")
     load_extensions(options.extensions)

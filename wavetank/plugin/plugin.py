@@ -212,6 +212,9 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]], indirect=True)``.
     """
     from wavetank.plugin.options import trace_folder_of
+    from wavetank.support.extras import require_package
+
+    require_package("tank_cluster", "h11")
     from wavetank.serve import serving
 
     with serving(*getattr(request, "param", ()), save=trace_folder_of(request.config)) as cluster:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from functools import partial
-from importlib.util import find_spec
 from math import ceil
 from typing import TYPE_CHECKING, Any
 
@@ -11,6 +10,7 @@ import pytest
 
 from wavetank.plugin.options import get_setting, number_of
 from wavetank.support.errors import BadInput
+from wavetank.support.extras import require_package
 
 if TYPE_CHECKING:
     from wavetank.real.releases import Release
@@ -35,8 +35,7 @@ def find_releases(config: pytest.Config) -> None:
             releases[name] = find_release(folder)
         except BadInput as error:
             raise BadInput(f"--tank-{name}: {error}") from None
-        if find_spec("h11") is None:
-            raise BadInput(f'--tank-{name} needs the h11 package: pip install "wavetank[serve]"')
+        require_package(f"--tank-{name}", "h11")
     number_of(config, "seed")
 
 

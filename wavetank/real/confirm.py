@@ -25,6 +25,7 @@ from wavetank.invariants.served.final_state import (
     describe_final_differences,
 )
 from wavetank.model.cluster.real_components import CompareReleases, IssueRequest
+from wavetank.real import DEFAULT_REPEATS
 from wavetank.real.claims import Claim, claim_of
 from wavetank.real.cluster import completed_config
 from wavetank.real.component import CannotJudge
@@ -44,8 +45,6 @@ from wavetank.real.turns import TurnRun
 from wavetank.support.errors import BadInput
 from wavetank.traces.controllers import only_needed_controllers
 from wavetank.traces.trace import Trace
-
-DEFAULT_REPEATS = 3
 
 TIE_BREAK_PASSES = 4
 """How often a repeat tries the schedules with a real scheduler, which breaks ties at random."""
