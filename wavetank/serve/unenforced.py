@@ -70,7 +70,7 @@ def _features(obj: Any, before: Any, rules: Rules | None) -> Iterator[tuple[str,
     elif skipped := list(_unevaluated(obj, rules)):
         why = f"the CEL evaluator does not support {' '.join(skipped[0].split())[:200]!r}"
         why += f" and {len(skipped) - 1} more" if skipped[1:] else ""
-        why = why if rules else "install wavetank[cel] to evaluate CEL"
+        why = why if rules else "install wavetank's cel extra to evaluate CEL"
         yield f"A rule of {kind} {obj.metadata.name}", why
 
 

@@ -50,7 +50,7 @@ def _meets_conditions(callout: Callout, request: dict[str, Any]) -> bool:
     for _, condition in items_of(callout.webhook, "matchConditions"):
         rules, expression = cel_rules(), text_of(condition, "expression")
         if rules is None:
-            raise WebhookError("not called: matchConditions need pip install 'wavetank[cel]'")
+            raise WebhookError("not called: matchConditions need wavetank's cel extra")
         objects = {key: request.get(key) for key in ("object", "oldObject")}
         variables = {**objects, "request": {"name": "", "namespace": "", **request}}
         result = rules.evaluate(expression, variables) if rules.understands(expression) else None
