@@ -115,6 +115,8 @@ def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
 def _with(obj: Any, owner: KubeObject, finalizers: tuple[str, ...]) -> Any:
     references = (owner_of(owner), *obj.metadata.owner_references)
     merged = tuple(dict.fromkeys((*finalizers, *obj.metadata.finalizers)))
+    if not finalizers:  # the patch omits the field, so duplicates stay
+        merged = obj.metadata.finalizers
     return evolve(
         obj, metadata=evolve(obj.metadata, owner_references=references, finalizers=merged)
     )

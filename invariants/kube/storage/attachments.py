@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always
 from wavetank.invariants.kube.oracle.claims import claim_reference
+from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import machines, stored
@@ -189,6 +190,22 @@ def _may_outlive_its_claim(plane: ControlPlane, name: str, pods: Iterable[Pod]) 
     return volume is None or claim_reference(volume)[0] in keys
 
 
+def _is_in_rejection_loop(plane: ControlPlane, name: str, pods: Iterable[Pod]) -> bool:
+    """Return whether the kubelet has just rejected several new pods that needed this volume.
+
+    Their controller replaces them without backoff (anomaly D21), so it is attached again and again.
+    """
+    rejected = (
+        Pod(pod.metadata, pod.spec)
+        for pod in pods
+        if pod.status.phase == "Failed"
+        and not pod.status.container_statuses
+        and plane.clock - pod.metadata.creation_timestamp <= SECONDS_PER_ROUND
+    )
+    needs = (needed_volumes([pod], _StoreView(plane)).values() for pod in rejected)
+    return sum(name in volumes for each in needs for volumes in each) > 1
+
+
 def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterator[str]:
     """Yield evidence for volumes that are attached but unneeded, or needed but not attached."""
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
@@ -198,7 +215,10 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
         wanted = by_node.get(name, set())
         in_use = nodes[name].status.rest.get("volumesInUse") or ()
         for volume in sorted(attached - wanted - set(in_use)):
-            if _may_outlive_its_claim(plane, volume, [p for p in pods if p.spec.node_name == name]):
+            here = [pod for pod in pods if pod.spec.node_name == name]
+            if _may_outlive_its_claim(plane, volume, here) or _is_in_rejection_loop(
+                plane, volume, here
+            ):
                 continue
             yield (
                 f"volume {volume} is still attached to node {name}, although no pod there needs it"

@@ -102,7 +102,7 @@ def _stopped_before_removal(plane: ControlPlane) -> frozenset[Uid]:
             or is_deleting(service)
             or not (selects_pods(service) and is_controlled_by(each, service))
             or not is_managed_for(each, service)
-            or slices_may_lag(plane)
+            or slices_may_lag(plane, managing_service(each))
             or any(
                 pod.metadata.uid == uid and endpoint_conditions(service, pod)[0]
                 for pod in backend_pods(service, plane.objects(Pod.kind))

@@ -17,9 +17,15 @@ def _is_catching_up(plane: ControlPlane, name: ProcessName) -> bool:
     return bool(has_work) or not has_received_all_events(plane, name)
 
 
-def slices_may_lag(plane: ControlPlane) -> bool:
-    """Return whether the EndpointSlice controller is down, behind its watches or has work left."""
-    return _is_catching_up(plane, ProcessName(ENDPOINT_SLICE_CONTROLLER))
+def slices_may_lag(plane: ControlPlane, service: str | None = None) -> bool:
+    """Return whether the EndpointSlice controller is down, behind its watches or has work left.
+
+    It also lags while it waits for a relabelled slice of this Service, or of any (anomaly J20).
+    """
+    name = ProcessName(ENDPOINT_SLICE_CONTROLLER)
+    return _is_catching_up(plane, name) or any(
+        service in (None, key) for key, _ in plane.processes[name].memory or ()
+    )
 
 
 def routing_may_lag(plane: ControlPlane) -> bool:

@@ -94,3 +94,26 @@ node above its attach limit:
   edits:
     preemptor: {Pod d: [{priority: 9, volumes: [*read], app: {resources: *one}}]}
   script: settle; edit preemptor; settle; stop
+
+pod that stops while a slice is relabelled:
+  nodes: [n1]
+  settings: {flags: {max-endpoints-per-slice: 1}}
+  objects:
+    - Service web: [{selector: *labels, ports: [{port: 80}]}]
+    - Pod a: [*bound, {labels: *labels}]
+    - Pod b: [*bound, {labels: *labels}]
+  edits:
+    relabel: {patch: EndpointSlice *, only: first, body: {metadata: {labels: {kubernetes.io/service-name: null}}}}
+    delete: {delete: Pod *}
+  script: settle; edit relabel; settle; hold stop_container; edit delete; settle; release; settle; stop
+
+volume of pods that are rejected again and again:
+  nodes: [n1]
+  objects:
+    - {kind: StorageClass, metadata: {name: standard}, provisioner: disk.example.com}
+    - PersistentVolumeClaim a: [{storageClassName: standard, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}]
+    - ReplicaSet a:
+        - selector: {matchLabels: *labels}
+          template:
+            metadata: {labels: *labels}
+            spec: {<<: *bound, nodeSelector: {disk: ssd}, containers: [*app], volumes: [{name: a, persistentVolumeClaim: {claimName: a}}]}
