@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import CronJob, CronJobSpec, Job, JobSpec
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
@@ -228,6 +229,9 @@ def _is_only_placed(old: Job, new_template: PodTemplate) -> bool:
         return False
     old_template = old.spec.template
     old_template, new_template = _without_gates(old_template), _without_gates(new_template)
+    before, after = (each.spec.affinity or Affinity() for each in (old_template, new_template))
+    if evolve(before, node_affinity=after.node_affinity) != after:
+        return False
     placed = evolve(
         old_template.spec,
         node_selector=new_template.spec.node_selector,

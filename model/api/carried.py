@@ -157,6 +157,10 @@ DEFAULTS: Mapping[str, _Defaults] = {
     "core/v1/LimitRangeItem": _limits,
     "resource/v1/ExactDeviceRequest": _device_request,
     "resource/v1/DeviceSubRequest": _device_request,
+    "resource/v1/DeviceToleration": FrozenMap({"operator": "Equal"}),
+    "flowcontrol/v1/LimitedPriorityLevelConfiguration": FrozenMap(
+        {"lendablePercent": 0, "nominalConcurrencyShares": 30}
+    ),
     "batch/v1/PodFailurePolicyOnPodConditionsPattern": FrozenMap({"status": "True"}),
     "admissionregistration/v1/ValidatingWebhook": _HOOK,
     "admissionregistration/v1/MutatingWebhook": _HOOK.set("reinvocationPolicy", "Never"),

@@ -26,10 +26,12 @@ from wavetank.model.evolve import evolve
 
 
 def node_change(old: Node, new: Node) -> Iterator[Cause]:
-    """Validate a Node update: podCIDRs and providerID cannot change once set."""
+    """Validate a Node update: podCIDRs and providerID can be set once, and externalID is fixed."""
     for key in ("podCIDRs", "providerID"):
         if old.spec.rest.get(key) and old.spec.rest[key] != new.spec.rest.get(key):
             yield Cause(f"spec.{key}", FORBIDDEN, "may not change once it is set")
+    if old.spec.rest.get("externalID") != new.spec.rest.get("externalID"):
+        yield Cause("spec.externalID", FORBIDDEN, "may not be updated")
 
 
 def job_change(old: Job, new: Job) -> Iterator[Cause]:

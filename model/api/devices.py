@@ -6,11 +6,11 @@ reads. CEL expressions are not compiled, so an invalid one is accepted.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar
 
 from wavetank.model.api.carried import items_of, text_of, with_defaults, within
-from wavetank.model.api.causes import INVALID, REQUIRED, Cause
+from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import filled
 from wavetank.model.api.label_validation import among, needed
 from wavetank.model.api.meta import ObjectMeta, Unread
@@ -19,6 +19,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 GROUP = "resource.k8s.io"
+ADMIN_ACCESS = "resource.kubernetes.io/admin-access"
 
 
 @frozen
@@ -95,7 +96,30 @@ def alternatives(request: Rest) -> tuple[Rest, ...]:
 def with_request_defaults(obj: Any) -> Any:
     """Apply the defaults of nested structs, such as a request's count."""
     rest = with_defaults(obj.spec.rest, f"resource/v1/{obj.kind}Spec")
+    if obj.kind == ResourceClaimTemplate.kind:
+        rest = _without_empty(rest).set("spec", _without_empty(within(rest, "spec")))
+    elif obj.kind == ResourceClaim.kind:
+        rest = _without_empty(rest)
     return filled(obj if rest == obj.spec.rest else evolve(obj, spec=Unread(rest)))
+
+
+def _without_empty(spec: Rest) -> Rest:
+    """Drop the empty structs that Go writes, which must not count as a change of the spec."""
+    for key in ("metadata", "devices"):
+        if not spec.get(key):
+            spec = spec.discard(key)
+    return spec
+
+
+def admin_access_causes(obj: Any, namespace_labels: Mapping[str, str]) -> Iterator[Cause]:
+    """Validate that the namespace allows a new claim or template to request ``adminAccess``."""
+    if namespace_labels.get(ADMIN_ACCESS) == "true":
+        return
+    for number, request in items_of(within(claim_spec(obj), "devices"), "requests"):
+        if within(request, "exactly").get("adminAccess"):
+            what = f'requires the label {ADMIN_ACCESS}: "true" on the namespace'
+            yield Cause(f"spec.devices.requests[{number}].adminAccess", FORBIDDEN, what)
+            return
 
 
 def claim_is_good(obj: Any) -> Iterator[Cause]:

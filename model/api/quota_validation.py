@@ -68,7 +68,7 @@ def limit_range(obj: LimitRange) -> Causes:
             yield Cause(f"{at}.type", DUPLICATE, f"{type!r} is given twice")
         seen.add(type)
         yield from key_is_good(type, f"{at}.type")
-        if type.isalnum() and type not in ("Pod", "Container", "PersistentVolumeClaim"):
+        if type and "/" not in type and type not in ("Pod", "Container", "PersistentVolumeClaim"):
             yield Cause(f"{at}.type", INVALID, "expected Pod, Container or PersistentVolumeClaim")
         if type == "PersistentVolumeClaim" and "storage" not in (
             *within(item, "min"),

@@ -17,6 +17,7 @@ from wavetank.model.api import (
     quota_validation,
     service_validation,
     storage_validation,
+    stored_kinds,
     validation,
     workload_validation,
 )
@@ -366,6 +367,7 @@ ROWS = (
         "ip",
         subresources="",
         validate=network_validation.ip_address,
+        validate_change=stored_kinds.stored_object_change,
         validate_name=validation.address_name,
         namespaced=False,
     ),
@@ -377,6 +379,7 @@ ROWS = (
         gone="apiextensions.k8s.io/v1beta1",
         defaults=defaults.definition,
         validate=definition,
+        immutable="spec.scope spec.names.kind",
         acted_on=True,
         namespaced=False,
         has_generation=True,

@@ -7,12 +7,13 @@ instead.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import encode
-from wavetank.model.api.label_validation import key_is_good, named, not_negative
+from wavetank.model.api.label_validation import among, key_is_good, named, needed, not_negative
 from wavetank.model.api.names import not_a_subdomain, not_an_address
 from wavetank.model.api.struct_rules import struct_is_good
 from wavetank.model.api.wire import freeze
@@ -49,6 +50,32 @@ def _at_most(status: Status, whole: str, *parts: str) -> Causes:
 
 def _observed(old: Status, new: Status, obj: Any) -> Causes:
     yield from not_negative(new.get("observedGeneration"), "status.observedGeneration")
+    yield from not_negative(new.get("terminatingReplicas"), "status.terminatingReplicas")
+
+
+def _distinct_conditions(old: Status, new: Status, obj: Any) -> Causes:
+    types = [each.get("type", "") for each in new.get("conditions", ())]
+    for number, name in enumerate(types):
+        yield from needed(name, at := f"status.conditions[{number}].type")
+        if name in types[:number]:
+            yield Cause(at, DUPLICATE, f"{name!r} is given twice")
+
+
+def _standard_conditions(old: Status, new: Status, obj: Any) -> Causes:
+    """Validate a list of ``metav1.Condition`` (``ValidateConditions``)."""
+    yield from _distinct_conditions(old, new, obj)
+    for number, each in enumerate(new.get("conditions", ())):
+        at = f"status.conditions[{number}]"
+        yield from key_is_good(each.get("type", ""), f"{at}.type")
+        yield from among(each.get("status", ""), ("False", "True", "Unknown"), f"{at}.status")
+        yield from not_negative(each.get("observedGeneration"), f"{at}.observedGeneration")
+        yield from needed(each.get("lastTransitionTime", ""), f"{at}.lastTransitionTime")
+        yield from needed(each.get("reason", ""), f"{at}.reason", _not_a_reason)
+
+
+def _not_a_reason(text: str) -> str | None:
+    is_valid = re.fullmatch(r"[A-Za-z]([\w,:]*\w)?", text, re.ASCII)
+    return None if is_valid else "expected an identifier like InsufficientPods"
 
 
 def _stateful_set(old: Status, new: Status, obj: Any) -> Causes:
@@ -82,11 +109,14 @@ def _balanced(old: Status, new: Status, obj: Any) -> Causes:
     for number, point in enumerate(points):
         yield from named(point.get("ip"), not_an_address, f"{at}[{number}].ip")
         yield from named(point.get("hostname"), not_a_subdomain, f"{at}[{number}].hostname")
+        yield from among(point.get("ipMode"), ("Proxy", "VIP"), f"{at}[{number}].ipMode")
 
 
 def _pod(old: Status, new: Status, obj: Any) -> Causes:
     for number, condition in enumerate(new.get("conditions", ())):
         yield from key_is_good(condition.get("type", ""), f"status.conditions[{number}].Type")
+    yield from _observed(old, new, obj)
+    yield from named(new.get("nominatedNodeName"), not_a_subdomain, "status.nominatedNodeName")
     addresses = [each.get("ip", "") for each in new.get("podIPs", ())] or [new.get("podIP")]
     for number, address in enumerate(addresses):
         yield from named(address, not_an_address, f"status.podIPs[{number}]")
@@ -139,6 +169,7 @@ def _resource_claim(old: Status, new: Status, obj: Any) -> Causes:
 _RULES: Mapping[str, Callable[[Status, Status, Any], Causes]] = {
     "DaemonSet": _counted,
     "Deployment": _observed,
+    "FlowSchema": _distinct_conditions,
     "HorizontalPodAutoscaler": _counted,
     "Ingress": _balanced,
     "Job": _job,
@@ -146,10 +177,13 @@ _RULES: Mapping[str, Callable[[Status, Status, Any], Causes]] = {
     "Node": _node,
     "PersistentVolumeClaim": _sized,
     "Pod": _pod,
+    "PodDisruptionBudget": _standard_conditions,
+    "PriorityLevelConfiguration": _distinct_conditions,
     "ReplicaSet": _observed,
     "ReplicationController": _observed,
     "ResourceClaim": _resource_claim,
     "ResourceQuota": _sized,
     "Service": _balanced,
     "StatefulSet": _stateful_set,
+    "ValidatingAdmissionPolicy": _standard_conditions,
 }

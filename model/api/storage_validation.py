@@ -10,8 +10,9 @@ from collections.abc import Iterator
 
 from wavetank.model.api.carried import within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.codec import Undecodable, decode
+from wavetank.model.api.codec import Undecodable, decode, encode
 from wavetank.model.api.names import not_a_qualified_name, not_a_subdomain
+from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.struct_rules import carried_is_good
@@ -21,6 +22,7 @@ from wavetank.model.evolve import evolve
 Causes = Iterator[Cause]
 
 ACCESS_MODES = ("ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod")
+_ATTRIBUTES = "volumeAttributesClassName"
 
 
 def _access_modes(carried: Rest) -> Causes:
@@ -125,7 +127,7 @@ def claim(obj: PersistentVolumeClaim) -> Causes:
 
 
 def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Causes:
-    """Validate a claim update: volumeName can be set once, and a bound claim may grow."""
+    """Validate a claim update: volumeName can be set once, and a bound claim can be modified."""
     allowed, new_spec = old.spec, new.spec
     before, after = (each.resources.requests.get("storage", 0) for each in (allowed, new_spec))
     if not allowed.rest.get("volumeName"):
@@ -136,13 +138,23 @@ def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Caus
     if allowed.storage_class_name is None:  # the default class may be assigned later
         allowed = evolve(allowed, storage_class_name=new_spec.storage_class_name)
     if old.status.phase == "Bound":
-        allowed = evolve(allowed, resources=new_spec.resources)
+        allowed = evolve(
+            allowed,
+            resources=evolve(old.spec.resources, requests=new_spec.resources.requests),
+            rest=allowed.rest.discard(_ATTRIBUTES),
+        )
+        new_spec = evolve(new_spec, rest=new_spec.rest.discard(_ATTRIBUTES))
+    status = encode(old.status)
+    is_cleared = old.spec.rest.get(_ATTRIBUTES) and not new.spec.rest.get(_ATTRIBUTES)
+    if is_cleared and "currentVolumeAttributesClassName" in status:
+        yield Cause(f"spec.{_ATTRIBUTES}", FORBIDDEN, "cannot be cleared once a class is applied")
     if allowed != new_spec:
         what = "spec is immutable after creation except resources.requests for bound claims"
         yield Cause("spec", FORBIDDEN, what)
     if allowed.rest.get("volumeMode") != new_spec.rest.get("volumeMode"):
         yield Cause("volumeMode", INVALID, "field is immutable")
-    if after < before:
+    capacity = parse_quantity(str(status.get("capacity", {}).get("storage", before)))
+    if after < before and after <= capacity:  # an unfinished expansion may be reduced
         what = "field can not be less than status.capacity"
         yield Cause("spec.resources.requests.storage", FORBIDDEN, what)
 

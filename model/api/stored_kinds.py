@@ -199,6 +199,7 @@ _REQUIRED: Mapping[str, tuple[str, ...]] = {
 _IMMUTABLE: Mapping[str, tuple[str, ...]] = {
     CSIDriver.kind: ("spec.attachRequired", "spec.volumeLifecycleModes"),
     CSIStorageCapacity.kind: ("nodeTopology", "storageClassName"),
+    "IPAddress": ("spec.parentRef",),
     "ResourceSlice": ("spec.driver", "spec.nodeName", "spec.pool.name"),
     VolumeAttachment.kind: ("spec.attacher", "spec.source", "spec.nodeName"),
     VolumeAttributesClass.kind: ("driverName", "parameters"),
@@ -237,6 +238,9 @@ def stored_object(obj: Any) -> Iterator[Cause]:
         for number, cidr in enumerate(obj.spec.rest.get("cidrs") or ()):
             if not _is_cidr(str(cidr)):
                 yield Cause(f"spec.cidrs[{number}]", INVALID, "expected a range like 10.9.8.0/24")
+        ranges = obj.spec.rest.get("cidrs") or ()
+        if len(ranges) == 2 and (":" in ranges[0]) == (":" in ranges[1]):
+            yield Cause("spec.cidrs", INVALID, "expected at most one range for each IP family")
 
 
 def _is_cidr(text: str) -> bool:
@@ -252,3 +256,15 @@ def stored_object_change(old: Any, new: Any) -> Iterator[Cause]:
     for path in _IMMUTABLE.get(old.kind, ()):
         if _value_at(old, path) != _value_at(new, path):
             yield Cause(path, INVALID, "field is immutable")
+    if isinstance(old, ServiceCIDR):
+        yield from _cidrs_change(*(_value_at(each, "spec.cidrs") or () for each in (old, new)))
+
+
+def _cidrs_change(old: tuple[str, ...], new: tuple[str, ...]) -> Iterator[Cause]:
+    """Validate that a ServiceCIDR keeps its ranges. It may get one for the other IP family."""
+    if len(new) < len(old):
+        yield Cause("spec.cidrs", INVALID, "field is immutable")
+        return
+    for number, cidr in enumerate(old):
+        if cidr != new[number]:
+            yield Cause(f"spec.cidrs[{number}]", INVALID, "field is immutable")

@@ -12,8 +12,9 @@ from typing import Any
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.devices import CLAIM_KINDS, admin_access_causes
 from wavetank.model.api.job_selector import new_selector_is_good, with_own_selector
-from wavetank.model.api.kinds import causes_of_new, kind_named, store_key_of
+from wavetank.model.api.kinds import causes_of_new, kind_named, store_key, store_key_of
 from wavetank.model.api.label_keys import with_label_keys
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.objects import as_stored
@@ -112,6 +113,10 @@ def _found_good(about: About, obj: Any, now: Moment, terms: Terms, denied: Respo
     """Validate and admit the object; return it ready to store, or the rejection."""
     gates = terms.admission.disabled_gates
     causes = (*causes_of_sent(obj, terms.api_version, gates), *custom_causes(obj, None, terms))
+    if obj.kind in CLAIM_KINDS and terms.api_version:
+        namespace = yield from read(store_key("Namespace", obj.metadata.namespace))
+        labels = namespace.value.metadata.labels if namespace else {}
+        causes += tuple(admin_access_causes(obj, labels))
     metadata = obj.metadata
     if causes:
         return invalid(

@@ -22,6 +22,7 @@ from wavetank.model.api.resizing import resize_change, resized
 from wavetank.model.apiserver.change import metadata_refused, with_servers_part
 from wavetank.model.apiserver.errors import invalid
 from wavetank.model.apiserver.requests import Response
+from wavetank.model.apiserver.strictness import asked_of_clients
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared, put_over
 from wavetank.model.etcd.requests import KeyValue
@@ -68,6 +69,9 @@ def with_part(found: KeyValue, wanted: Pod, subresource: str, terms: Terms) -> P
         *causes_of(changed),
         *part.refused(pod, changed),
     )
+    if terms.api_version and not causes:
+        gates = terms.admission.disabled_gates
+        causes = tuple(asked_of_clients(pod, changed, terms.api_version, gates))
     if MIRROR in pod.metadata.annotations:
         causes = (Cause("[]", FORBIDDEN, part.not_mirrored),)
     if causes:

@@ -130,6 +130,8 @@ def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
     obj = with_stored_finalizers(stored, obj)
     if isinstance(stored, CustomResource):  # the API version is not part of the change
         obj = evolve(obj, api_version=stored.api_version)
+    if stored.kind == "CertificateSigningRequest":  # a change is ignored, not rejected
+        obj = evolve(obj, spec=stored.spec)
     changed = with_servers_part(stored, obj, terms)
     if isinstance(stored, Service):
         return without_needless(stored, changed)

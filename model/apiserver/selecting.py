@@ -110,7 +110,8 @@ _FIELDS: Mapping[str, tuple[str, ...]] = {
     "Secret": ("type",),
     "Service": ("spec.clusterIP", "spec.type"),
     "Job": ("status.successful",),
-    "ReplicaSet": ("status.replicas",),
+    "CertificateSigningRequest": ("spec.signerName",),
+    "ResourceSlice": ("spec.nodeName", "spec.driver"),
     "ReplicationController": ("status.replicas",),
     "Event": (
         "involvedObject.kind",

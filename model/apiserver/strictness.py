@@ -71,6 +71,10 @@ def asked_of_clients(
             yield Cause("spec.ingressClassName", INVALID, message)
     if new.kind == "StatefulSet" and old is None:
         yield from new_stateful_set(new)
+    elif new.kind == "StatefulSet" and not any(new_stateful_set(old)):
+        yield from (c for c in new_stateful_set(new) if c.field.startswith("spec.template."))
+    if new.kind == "CSINode" and old is not None:
+        yield from _drivers_change(old, new)
     if hasattr(new, "spec") and (old is None or old.spec != new.spec):
         yield from _of_spec(new)
     if new.kind == "CustomResourceDefinition" and old is not None:
@@ -83,6 +87,15 @@ def asked_of_clients(
         if owner.api_version.count("/") > 1 or owner.api_version.endswith("/"):
             at = f"metadata.ownerReferences[{number}].apiVersion"
             yield Cause(at, INVALID, "expected an API version like v1 or apps/v1")
+
+
+def _drivers_change(old: Any, new: Any) -> Iterator[Cause]:
+    """Validate that the drivers that stay in a CSINode keep their node ID and topology keys."""
+    before = {each.get("name"): each for each in encode(old).get("spec", {}).get("drivers") or ()}
+    for driver in encode(new).get("spec", {}).get("drivers") or ():
+        stored = before.get(driver.get("name"), driver)
+        if any(stored.get(key) != driver.get(key) for key in ("nodeID", "topologyKeys")):
+            yield Cause("spec.drivers", INVALID, "field is immutable")
 
 
 def _of_spec(new: Any) -> Iterator[Cause]:

@@ -15,7 +15,7 @@ RECORDED = Path(__file__).with_name("recorded")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cases", ["patches", "apply", "custom", "admission"])
+@pytest.mark.parametrize("cases", ["patches", "apply", "custom", "admission", "updates"])
 def test_the_cases_are_answered_alike(cases: str) -> None:
     if cases == "custom":
         pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")

@@ -137,6 +137,18 @@ def _flow_rule(rule: Rest, path: str) -> Causes:
         yield Cause(f"{path}.namespaces", REQUIRED, "must be set unless clusterScope is true")
 
 
+def _flow_schema(schema: Rest, path: str) -> Causes:
+    is_exempt = text_of(within(schema, "metadata"), "name") == "exempt"
+    if within(schema, "spec").get("matchingPrecedence") == 1 and not is_exempt:
+        what = "1 is reserved for the FlowSchema 'exempt'; use 2 to 10000"
+        yield Cause("spec.matchingPrecedence", INVALID, what)
+
+
+def _priority_level(spec: Rest, path: str) -> Causes:
+    if spec.get("type") == "Limited" and "limited" not in spec:
+        yield Cause(f"{path}.limited", REQUIRED, "must be set for the type Limited")
+
+
 def _queuing(queuing: Rest, path: str) -> Causes:
     if queuing.get("handSize", 8) > queuing.get("queues", 64):
         yield Cause(f"{path}.handSize", INVALID, "must not be greater than queues")
@@ -150,6 +162,8 @@ RULES: Mapping[str, StructRule] = {
     "core/v1/PersistentVolumeSpec": _volume,
     "core/v1/ResourceQuotaSpec": _quota,
     "core/v1/Service": _service,
+    "flowcontrol/v1/FlowSchema": _flow_schema,
+    "flowcontrol/v1/PriorityLevelConfigurationSpec": _priority_level,
     "flowcontrol/v1/QueuingConfiguration": _queuing,
     "flowcontrol/v1/ResourcePolicyRule": _flow_rule,
     "flowcontrol/v1/Subject": _subject,

@@ -113,6 +113,9 @@ EndpointHints forZones:<=8,unique forNodes:<=8,unique forZones.name:label_value
 EndpointPort appProtocol:qualified
 ForNode name:!,subdomain
 
+[node]
+Scheduling tolerations:unique
+
 [rbac]
 AggregationRule clusterRoleSelectors:!,selector
 
@@ -152,7 +155,7 @@ DeviceSubRequest,ExactDeviceRequest deviceClassName:subdomain selectors:<=32 tol
 DeviceTaint key:!,qualified value:label_value effect:!,NoExecute|NoSchedule|None
 DeviceToleration key:qualified value:label_value effect:NoExecute|NoSchedule|None
 DeviceToleration operator:Equal|Exists
-OpaqueDeviceConfiguration driver:!,driver parameters:object
+OpaqueDeviceConfiguration driver:!,driver parameters:!,object
 ResourceClaimTemplateSpec metadata:template
 ResourcePool name:<=253,pool generation:0.. resourceSliceCount:!,1..
 ResourceSliceSpec driver:driver nodeName:subdomain allNodes:true perDeviceNodeSelection:true

@@ -30,6 +30,10 @@ _UNSET: Mapping[str, Mapping[str, Any]] = {
     "events/v1/Event": {"deprecatedSource": {}, "regarding": {}},
     "rbac/v1/ClusterRole": {"rules": None},
     "rbac/v1/Role": {"rules": None},
+    "resource/v1/DeviceClaim": {"requests": None},
+    "resource/v1/ResourceClaimSpec": {"devices": {}},
+    "resource/v1/ResourceSliceSpec": {"devices": None},
+    "storage/v1/CSINodeDriver": {"topologyKeys": None},
 }
 _TIMED = ("Condition", "/Event", "/ContainerStateRunning", "/ContainerStateTerminated")
 

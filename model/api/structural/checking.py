@@ -130,8 +130,18 @@ def _check_number(value: int | float, node: Node, path: str) -> Causes:
             or_equal = "" if excluded else " or equal to"
             yield Cause(path, INVALID, f"{path} in body should be {what}{or_equal} {bound}")
     factor = node.get("multipleOf")
-    if factor and not float(value / factor).is_integer():
+    if factor and not _is_multiple(value, factor):
         yield Cause(path, INVALID, f"{path} in body should be a multiple of {factor}")
+    elif factor is not None and factor <= 0:
+        yield Cause(path, INVALID, f"the multipleOf of {path} must be positive, found {factor}")
+
+
+def _is_multiple(value: int | float, factor: int | float) -> bool:
+    """Kubernetes truncates the quotient, so it tolerates only a rounding error that raises it."""
+    if isinstance(value, int) and isinstance(factor, int):
+        return value % factor == 0
+    quotient = value / factor if factor >= 1 else value * (1 / factor)
+    return quotient % 1 <= 2e-9 * max(quotient, 0)
 
 
 def _check_alternatives(value: Any, node: Node, path: str) -> Causes:

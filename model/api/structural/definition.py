@@ -85,6 +85,8 @@ def _node(node: Any, path: str, depth: int) -> Causes:
         yield Cause(f"{path}.type", REQUIRED, f"must not be empty {where}")
     for key in filter(node.get, _UNSUPPORTED):
         yield Cause(f"{path}.{key}", FORBIDDEN, "is not supported")
+    if node.get("additionalItems") is not None:
+        yield Cause(f"{path}.additionalItems", FORBIDDEN, "is not supported")
     map_type = node.get("x-kubernetes-map-type")
     yield from among(map_type, ("atomic", "granular"), f"{path}.x-kubernetes-map-type")
     if map_type is not None and node.get("type") != "object":

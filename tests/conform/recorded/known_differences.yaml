@@ -23,7 +23,7 @@
   recordings:
     fresh/validation_9127: {Pod-2: [104]}
 - kubernetes: Rejects `adminAccess` unless the namespace has the label that allows it.
-  model: Does not read the namespace.
+  model: So does its API server, but the manifest reader does not know the namespace's labels.
   recordings:
     fresh/validation_9127: {ResourceClaim-1: [21]}
 - kubernetes: Applies the rule for the name of an APIService or CustomResourceDefinition to `generateName` too.
@@ -34,6 +34,14 @@
   model: Rejects them.
   recordings:
     fresh/validation_9127: {LimitRange-1: [6], PersistentVolumeClaim-2: [11], CustomResourceDefinition-1: [50]}
+- kubernetes: Rejects a pod update whose new image changes the default of an omitted `imagePullPolicy`.
+  model: Accepts it.
+  recordings:
+    updates_1.34: {pods: [3]}
+- kubernetes: Rejects every resize of a pod with pod-level resources, in 1.34.
+  model: Rejects one that exceeds them, and so names another field.
+  recordings:
+    updates_1.34: {pods: [11]}
 
 # -- API server
 
