@@ -84,7 +84,8 @@ cidr ServiceSpec.loadBalancerSourceRanges NodeSpec.podCIDR ServiceCIDRSpec.cidrs
 1.. \w+.(maxSkew|minDomains|minReplicas|maxReplicas|leaseDurationSeconds)
 1.. \w+.(resourceSliceCount|averageUtilization)
 1.. HPAScalingPolicy.value Probe.terminationGracePeriodSeconds \w+.targetCPUUtilizationPercentage
-1.. QueuingConfiguration.\w+ \w*Device\w*Request.count FlowSchemaSpec.matchingPrecedence
+1.. QueuingConfiguration.\w+ \w*Device\w*Request.count
+1..10000 FlowSchemaSpec.matchingPrecedence
 -2147483648..1000000000 PriorityClass.value
 ReadWriteOnce|ReadOnlyMany|ReadWriteMany|ReadWriteOncePod \w+Spec.accessModes
 Count|FailIndex|FailJob|Ignore PodFailurePolicyRule.action
@@ -294,3 +295,20 @@ def holds(condition: str, part: Any) -> bool:
         if is_met:
             return not negation
     return bool(negation)
+
+
+def describe_domain(domain: str) -> str:
+    """Return a format, range or choice in words."""
+    low, dots, high = domain.partition("..")
+    if dots:
+        return f"between {low} and {high}" if high else f"at least {low}"
+    return f"in the format {domain!r}" if domain in FORMATS else domain.replace("|", " or ")
+
+
+def describe_conditions(conditions: list[str]) -> str:
+    """Return conditions in words, such as ``type is Localhost and localhostProfile is not set``."""
+    phrases = []
+    for negation, path, operator, operand in map(parsed, conditions):
+        what = {"": "set", "=": operand.replace("|", " or "), ">": f"above {operand}"}[operator]
+        phrases.append(f"{path} {'is not' if negation else 'is'} {what}")
+    return " and ".join(phrases)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from fractions import Fraction
 from typing import Any
 
 from wavetank.invariants.kube.oracle.api_objects import Lister, at
@@ -102,7 +103,9 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
         "maximum": lambda bound: (
             value < bound if schema.get("exclusiveMaximum") else value <= bound
         ),
-        "multipleOf": lambda factor: not value % factor,
+        "multipleOf": lambda factor: (
+            factor > 0 and not Fraction(str(value)) % Fraction(str(factor))
+        ),
         "format": lambda name: re.fullmatch(_FORMATS.get(name, ".*"), str(value)),
         **dict.fromkeys(
             ("minLength", "minItems", "minProperties"), lambda bound: len(value) >= bound

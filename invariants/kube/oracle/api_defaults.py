@@ -13,6 +13,7 @@ from typing import Any
 from wavetank.invariants.kube.oracle.api_objects import (
     ALLOCATED,
     Lister,
+    amount,
     at,
     by_struct,
     copy_of,
@@ -79,7 +80,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
     },
     "ServiceAccountTokenProjection": {"expirationSeconds": 3600},
     "ServicePort": {"targetPort": lambda it: it["port"]},
-    "LoadBalancerIngress": {"ipMode": "VIP"},
+    "LoadBalancerIngress": {"ipMode": lambda it: "VIP" if it.get("ip") else None},
     "Secret": {"type": "Opaque"},
     "NodeSpec": {"podCIDRs": lambda it: it.get("podCIDR") and [it["podCIDR"]]},
     "NodeStatus": {"allocatable": lambda it: it.get("capacity")},
@@ -94,16 +95,12 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
         "volumeLifecycleModes": ["Persistent"],
         "fsGroupPolicy": "ReadWriteOnceWithFSType",
     },
-    "LimitRangeItem": {
-        "default": lambda it: it.get("max") if it["type"] == "Container" else None,
-        "defaultRequest": lambda it: (
-            it.get("default", it.get("min")) if it["type"] == "Container" else None
-        ),
-    },
     "Namespace": {"spec": {}, "status": {"phase": "Active"}},
     "NamespaceSpec": {"finalizers": ["kubernetes"]},
     "HorizontalPodAutoscalerSpec": {"minReplicas": 1},
-    "NetworkPolicySpec": {"policyTypes": lambda it: ["Ingress"] + ["Egress"] * ("egress" in it)},
+    "NetworkPolicySpec": {
+        "policyTypes": lambda it: ["Ingress"] + ["Egress"] * bool(it.get("egress"))
+    },
     "IngressClassParametersReference": {"scope": "Cluster"},
     "RoleRef": {"apiGroup": _RBAC},
     "Subject": {"apiGroup": lambda it: "name" in it and it["kind"] != "ServiceAccount" and _RBAC},
@@ -117,6 +114,8 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
         "allocationMode": "ExactCount",
         "count": lambda it: 1 if it["allocationMode"] == "ExactCount" else None,
     },
+    "DeviceToleration": {"operator": "Equal"},
+    "LimitedPriorityLevelConfiguration": {"nominalConcurrencyShares": 30},
     "FlowSchemaSpec": {"matchingPrecedence": 1000},
     "CustomResourceDefinition": {"status": ALLOCATED},
     "CustomResourceDefinitionSpec": {"conversion": {"strategy": "None"}},
@@ -143,9 +142,8 @@ _ZERO_IS_UNSET = (
 
 
 def _tag(image: str) -> str:
-    return image.rpartition("/")[2].partition("@")[0].partition(":")[2] or "latest" * (
-        "@" not in image
-    )
+    name, _, digest = image.rpartition("/")[2].partition("@")
+    return name.partition(":")[2] or ("" if digest else "latest")
 
 
 def _fill(part: Any, **defaults: Any) -> None:
@@ -193,15 +191,13 @@ def priority_class(spec: Any, listed: Lister) -> Any:
 def qos_class(spec: Any) -> str:
     """Return the QoS class of a pod spec."""
     amounts = [
-        [at(each, f"resources.{side}.{name}", "0") for side in ("requests", "limits")]
+        [amount(at(each, f"resources.{side}.{name}", 0)) for side in ("requests", "limits")]
         for each in ([spec] if "resources" in spec else containers_in(spec))
         for name in ("cpu", "memory")
     ]
-    if all(request == limit == "0" for request, limit in amounts):
+    if all(request == limit == 0 for request, limit in amounts):
         return "BestEffort"
-    return (
-        "Guaranteed" if all(request == limit != "0" for request, limit in amounts) else "Burstable"
-    )
+    return "Guaranteed" if all(request == limit != 0 for request, limit in amounts) else "Burstable"
 
 
 def add_default_tolerations(spec: Any) -> None:
@@ -358,6 +354,14 @@ def _ingress(ingress: Any, old: Any, listed: Lister) -> None:
         _fill(ingress["spec"], ingressClassName=_default_class("IngressClass", listed))
 
 
+def _limit_range(limit_range: Any, old: Any, listed: Lister) -> None:
+    for item in at(limit_range, "spec.limits", ()):
+        if item["type"] == "Container":
+            item["default"] = at(item, "max", {}) | at(item, "default", {})
+            requests = at(item, "defaultRequest", {})
+            item["defaultRequest"] = at(item, "min", {}) | item["default"] | requests
+
+
 def _node(node: Any, old: Any, listed: Lister) -> None:
     if old is None:
         taint = {"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}
@@ -392,6 +396,7 @@ _BY_KIND: Mapping[str, Callable[[Any, Any, Lister], None]] = {
     "HorizontalPodAutoscaler": _autoscaler,
     "Ingress": _ingress,
     "Job": _job,
+    "LimitRange": _limit_range,
     "Namespace": _namespace,
     "Node": _node,
     "PersistentVolume": _volume,

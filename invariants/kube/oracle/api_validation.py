@@ -1,4 +1,4 @@
-"""Validation rules for built-in objects and their updates. The API server has many more.
+"""Validation rules for built-in objects. The API server has many more.
 
 Source: the Kubernetes API reference. Objects are defaulted JSON.
 """
@@ -7,31 +7,29 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from functools import cache, reduce
+from functools import cache
 from typing import Any
 
 from wavetank.invariants.kube.oracle.api_constraints import (
     conflicts,
+    describe_conditions,
+    describe_domain,
     domain_of,
     holds,
     is_in,
     values_at,
 )
 from wavetank.invariants.kube.oracle.api_custom import pruned_and_defaulted, schema_errors
-from wavetank.invariants.kube.oracle.api_defaults import containers_in, qos_class
+from wavetank.invariants.kube.oracle.api_defaults import containers_in
 from wavetank.invariants.kube.oracle.api_objects import (
     ALLOCATED,
     amount,
     at,
     by_struct,
-    differences,
     field_of,
     structs_in,
-    type_of,
 )
-from wavetank.invariants.kube.oracle.field_changes import IMMUTABLE, SET_ONCE
 from wavetank.invariants.kube.oracle.pod_security import ENFORCE
-from wavetank.invariants.kube.oracle.update_rules import VALIDATED
 from wavetank.model.api.schema.openapi import Field, struct
 
 _SIGNED = re.compile(
@@ -54,7 +52,8 @@ _IDENTIFIERS = re.compile(
 
 _MAY_REPEAT = ("env", "ports", "hostAliases", "imagePullSecrets", "secrets", "variables")
 _UNCHECKED_PATHS = re.compile(
-    r"nodeStageSecretRef|\.metric\.selector|Of\[|\.not\.|status\.allocation"
+    r"nodeStageSecretRef|\.metric\.selector|Of\[|\.not\.|status\.(allocation|currentMetrics)"
+    r"|\.metadata\.ownerReferences"
 )
 _LABEL_MAPS = ("labels", "matchLabels", "nodeSelector", "selector")
 
@@ -168,7 +167,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         )
     },
     "PodDNSConfig": {
-        "lists are short": lambda it: (
+        "there are at most 3 nameservers and 32 searches": lambda it: (
             not at(it, "nameservers", [])[3:] + at(it, "searches", [])[32:]
         )
     },
@@ -193,7 +192,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
     "Job": {"metadata.name fits a label": lambda it: len(at(it, "metadata.name")) <= 63},
     "JobSpec": {
         "succeededIndexes increase up to completions": lambda it: all(
-            _is_increasing([*_indexes(each), it["completions"]])
+            _is_increasing([*_indexes(each), at(it, "completions", 0)])
             for each in values_at(it, "successPolicy.rules.succeededIndexes")
         )
     },
@@ -255,6 +254,11 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
             for key in it.get("x-kubernetes-list-map-keys", ())
         ),
     },
+    "FlowSchema": {
+        "only the schema exempt has precedence 1": lambda it: (
+            at(it, "spec.matchingPrecedence") != 1 or at(it, "metadata.name") == "exempt"
+        )
+    },
     "NodeSpec": {
         "taints differ": lambda it: _is_unique(
             [(e["key"], e["effect"]) for e in it.get("taints", ())]
@@ -275,10 +279,12 @@ _RULES = by_struct(_BY_GROUP)
 
 @cache
 def _is_unchecked(name: str) -> bool:
-    """Return whether Kubernetes or the model accepts any value in a ``Struct.field``."""
+    """Return whether Kubernetes accepts any value in a ``Struct.field``."""
     pattern = (
-        r"\w*Metric\w*Status\..*|\w+\.(conditions|terminatingReplicas|currentCPU\w+)"
-        r"|NodeAddress.type|P\w+Status.phase|\w*(Pod|Budget|Policy|Autoscaler)Status.observedGeneration"
+        r"\w*Metric\w*Status\..*|\w+\.current(CPU\w+|VolumeAttributesClassName)"
+        r"|(?!PodDisruptionBudget|FlowSchema|PriorityLevel|ValidatingAdmission)\w+\.conditions"
+        r"|NodeAddress.type|P\w+Status.phase|\w*(Budget|Policy|Autoscaler)Status.observedGeneration"
+        r"|ResourceClaimConsumerReference.apiGroup"
     )
     return bool(re.fullmatch(pattern, name))
 
@@ -291,7 +297,7 @@ def field_error(name: str, field: Field, value: Any) -> str:
         is_good = all(
             is_in(domain, each) for each in (value if isinstance(value, list) else [value])
         )
-        return "" if is_good or value == "" else f"is not a valid {domain}"
+        return "" if is_good or value == "" else f"is not {describe_domain(domain)}"
     if not value:
         return ""
     if field.type == "string":
@@ -330,6 +336,8 @@ def object_errors(obj: Any) -> Iterator[str]:
             continue
         if obj["kind"] == "StatefulSet":  # its controller overwrites these two
             part = part | dict.fromkeys(("hostname", "subdomain"))
+        if type.endswith("/ServiceSpec") and part.get("type") != "ExternalName":
+            part = part | {"externalName": None}
         name, fields = type.rpartition("/")[2], struct(type)
         for key, value in part.items():
             if (
@@ -340,166 +348,7 @@ def object_errors(obj: Any) -> Iterator[str]:
                 yield f"{path}{key} {why}"
         for conditions in conflicts().get(name, ()):
             if holds(conditions[0], part) and all(holds(each, part) for each in conditions[1:]):
-                yield f"{path[:-1] or 'the object'} must not have {' and '.join(conditions)}"
+                yield f"in {path[:-1] or 'the object'}, {describe_conditions(conditions)}"
         for rule, is_kept in _RULES.get(name, {}).items():
             if not is_kept(part):
-                yield f"it must hold that {path}{rule}"
-
-
-def _fixed_paths(rules: Any, old: Any, prefix: str = "") -> Iterator[str]:
-    for key, rule in rules.items():
-        if isinstance(rule, Mapping):
-            yield from _fixed_paths(rule, old, f"{prefix}{key}.")
-        elif rule is IMMUTABLE or (rule is SET_ONCE and at(old, prefix + key) is not None):
-            yield prefix + key
-
-
-_ALSO_FIXED: Mapping[str, Any] = {
-    "Pod": {"status.qosClass": IMMUTABLE},
-    "Node": {"spec.podCIDR": SET_ONCE},
-    "PersistentVolume": {
-        "spec.volumeMode": IMMUTABLE,
-        "spec.nodeAffinity": SET_ONCE,
-        "spec.iscsi": IMMUTABLE,
-    },
-    "ResourceQuota": {"spec.scopes": IMMUTABLE},
-}
-_NEVER_REPLACED = (
-    "spec.clusterIP",
-    "spec.healthCheckNodePort",
-    "spec.loadBalancerClass",
-    "status.allocation",
-)
-
-
-def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
-    """Describe each rule that the change from ``old`` to ``new`` breaks."""
-    kind = new["kind"]
-    fixed = [*_fixed_paths({**VALIDATED.get(kind, {}), **_ALSO_FIXED.get(kind, {})}, old)]
-    fixed += (each for each in _NEVER_REPLACED if at(old, each) and at(new, each))
-    if at(old, "spec.type") == at(new, "spec.type") == "LoadBalancer":
-        fixed.append("spec.loadBalancerClass")
-    if new["apiVersion"] == "events.k8s.io/v1":
-        fixed += sorted({*old, *new} - {"metadata", "series"})
-    for path in fixed + ["data", "binaryData", "immutable"] * old.get("immutable", False):
-        field = reduce(lambda f, key: field_of(f.type, key), path.split("."), Field(type_of(new)))
-        if any(differences(at(old, path) or None, at(new, path) or None, field)):
-            yield f"{path} is immutable"
-    if at(new, "status.collisionCount", 0) < at(old, "status.collisionCount", 0):
-        yield "status.collisionCount never decreases"
-    was, now = (set(at(each, "metadata.finalizers", ())) for each in (old, new))
-    if now - was and at(old, "metadata.deletionTimestamp"):
-        yield "a terminating object gets no new finalizer"
-    if new["kind"] == "Pod":
-        check = _pod_resize if subresource == "resize" else _pod_update
-        yield from check(old["spec"], new["spec"], subresource)
-        is_mirror = "kubernetes.io/config.mirror" in at(old, "metadata.annotations", ())
-        if is_mirror and subresource not in ("", "status"):
-            yield f"a static pod has no subresource {subresource}"
-        policy = old["spec"]["restartPolicy"]
-        for states in zip(
-            *(values_at(e, "status.containerStatuses.state") for e in (old, new)), strict=False
-        ):
-            code, later = (at(each, "terminated.exitCode") for each in states)
-            if (
-                code is not None
-                and later is None
-                and policy in ("Never", "OnFailure")[: 1 if code else 2]
-            ):
-                yield "a container that has finished stays terminated"
-    elif kind == "CustomResourceDefinition":
-        if {*at(old, "status.storedVersions", ())} - {*values_at(new, "spec.versions.name")}:
-            yield "a version in which objects were stored remains"
-    elif new["kind"] == "Job":
-        yield from _job_update(old, new)
-    elif new["kind"] == "PersistentVolumeClaim":
-        size, wanted = (amount(at(each, "spec.resources.requests.storage")) for each in (old, new))
-        is_modified = (
-            size != wanted or len({at(e, "spec.volumeAttributesClassName") for e in (old, new)}) > 1
-        )
-        if is_modified and at(old, "status.phase") != "Bound":
-            yield "only a bound claim can be resized"
-        elif size > wanted <= amount(at(old, "status.capacity.storage", 0)):
-            yield "a claim cannot shrink to its capacity or below"
-
-
-def _changed_fields(old: Any, new: Any) -> set[str]:
-    """Return the paths, without indexes, at which two pod specs differ."""
-    return {
-        re.sub(r"\[\d+]| is .*", "", each)
-        for each in differences(old, new, Field("core/v1/PodSpec"))
-    }
-
-
-def _pod_resize(old: Any, new: Any, subresource: str) -> Iterator[str]:
-    if qos_class(old) != qos_class(new) or at(old, "os.name") == "windows":
-        yield f"a {subresource} keeps the QoS class, and needs Linux"
-    if {*at(old, "resources.limits", ())} - {*at(new, "resources.limits", ())}:
-        yield "the pod's own limits stay"
-    for was, now in zip(containers_in(old), containers_in(new), strict=True):
-        is_running = was in old["containers"] or was.get("restartPolicy") == "Always"
-        for each in differences(was, now, Field("core/v1/Container")):
-            if not is_running or not re.match(r"resources\.\w+\.(cpu|memory) is '", each):
-                yield f"only the CPU and memory of running containers change, but {each}"
-
-
-def _is_affinity_narrowed(old: Any, new: Any) -> bool:
-    path = "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
-    was, now = ([e["matchExpressions"] for e in at(each, path, ())] for each in (old, new))
-    return not was or (
-        len(was) == len(now) and all(b[: len(a)] == a for a, b in zip(was, now, strict=True))
-    )
-
-
-def _pod_update(old: Any, new: Any, subresource: str) -> Iterator[str]:
-    def keeps(key: str, part: Any, whole: Any) -> bool:
-        some, rest = (
-            [e | {"tolerationSeconds": 0} for e in at(each, key, ())] for each in (part, whole)
-        )
-        return all(each in rest for each in some)
-
-    was, now = (each.get("activeDeadlineSeconds", 2**63) for each in (old, new))
-    is_narrowed = at(old, "nodeSelector", {}).items() <= at(new, "nodeSelector", {}).items()
-    allowed = {
-        "containers.image": True,
-        "initContainers.image": True,
-        "affinity": "schedulingGates" in old and _is_affinity_narrowed(old, new),
-        "activeDeadlineSeconds": now < was,
-        "tolerations": keeps("tolerations", old, new),
-        "schedulingGates": keeps("schedulingGates", new, old),
-        "nodeSelector": is_narrowed and "schedulingGates" in old,
-        "ephemeralContainers": subresource and keeps("ephemeralContainers", old, new),
-    }
-    for path in sorted(_changed_fields(old, new)):
-        if not allowed.get(path, allowed.get(path.partition(".")[0])):
-            yield f"spec.{path} may not change like that"
-
-
-def _job_update(old: Any, new: Any) -> Iterator[str]:
-    spec, started = new["spec"], at(old, "status.startTime")
-    is_elastic = (
-        spec["completionMode"] == "Indexed" and spec.get("completions") == spec["parallelism"]
-    )
-    if spec.get("completions") != at(old, "spec.completions") and not is_elastic:
-        yield "spec.completions changes only together with parallelism"
-    suspended = [
-        next((c["status"] for c in at(e, "status.conditions", ()) if c["type"] == "Suspended"), "")
-        for e in (old, new)
-    ]
-    is_idle = at(old, "spec.suspend") and not started
-    directives = (
-        ("nodeSelector", "tolerations", "schedulingGates", "affinity.nodeAffinity")
-        if is_idle
-        else ()
-    )
-    for path in sorted(_changed_fields(at(old, "spec.template.spec"), spec["template"]["spec"])):
-        if not path.startswith(directives):
-            yield f"spec.template.spec.{path} is immutable"
-    if not is_idle and at(old, "spec.template.metadata") != at(spec, "template.metadata"):
-        yield "spec.template.metadata is immutable"
-    for path in ("status.failed", "status.succeeded")[: 1 if is_elastic else 2]:
-        if at(new, path, 0) < at(old, path, 0):
-            yield f"{path} never decreases"
-    may_restart = spec.get("suspend") or suspended == ["True", "False"]
-    if started not in (None, at(new, "status.startTime")) and not may_restart:
-        yield "status.startTime changes only if the Job is suspended or resumes"
+                yield f"{path[:-1] or 'the object'} violates the rule that {rule}"

@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.api_admission import (
     quota_denials,
     security_denials,
 )
-from wavetank.invariants.kube.oracle.api_constraints import holds
+from wavetank.invariants.kube.oracle.api_constraints import describe_conditions, holds
 from wavetank.invariants.kube.oracle.api_custom import (
     HAS_STATUS,
     custom_schema,
@@ -28,16 +28,19 @@ from wavetank.invariants.kube.oracle.api_defaults import (
     defaulted,
 )
 from wavetank.invariants.kube.oracle.api_objects import (
-    applied,
     at,
+    structs_in,
+    type_of,
+)
+from wavetank.invariants.kube.oracle.api_patches import (
+    applied,
     json_patched,
     merge_patched,
     owned_paths,
     owned_value,
-    structs_in,
-    type_of,
 )
-from wavetank.invariants.kube.oracle.api_validation import object_errors, update_errors
+from wavetank.invariants.kube.oracle.api_updates import update_errors
+from wavetank.invariants.kube.oracle.api_validation import object_errors
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.json_text import json_value
 from wavetank.model.api.objects import encode_object
@@ -49,7 +52,18 @@ from wavetank.model.same import once
 
 _BUILT_IN_NAMESPACES = ("", "default", "kube-system")
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
-_CREATED_BY_PUT = ("Service", "Endpoints", "Event", "Lease", "LimitRange")
+_CREATED_BY_PUT = (
+    "Service",
+    "Endpoints",
+    "Event",
+    "Lease",
+    "LimitRange",
+    "RuntimeClass",
+    "Role",
+    "ClusterRole",
+    "RoleBinding",
+    "ClusterRoleBinding",
+)
 
 _BAD_OPTIONS = (
     "resourceVersionMatch !resourceVersion !watch",
@@ -150,6 +164,8 @@ class Exchange:
             not is_custom or custom_schema(obj, self.listed)[HAS_STATUS]
         ):
             obj = obj | {"status": at(old, "status")}
+        if old and obj["kind"] == "CertificateSigningRequest":
+            obj = obj | {"spec": old["spec"]}
         if is_custom:
             return pruned_and_defaulted(obj, custom_schema(obj, self.listed))
         obj = defaulted(obj, old, self.listed)
@@ -162,7 +178,7 @@ class Exchange:
         options = {**self.query, **(self.options or {}), "patch": self.sent.type}
         for each in _BAD_OPTIONS:
             if all(holds(condition, options) for condition in each.split()):
-                yield 422, f"the options must not have {each}"
+                yield 422, f"in the options, {describe_conditions(each.split())}"
 
     def rejections(self) -> Rejections:
         """Yield (status code, reason) for each reason to reject a request for one object."""
@@ -196,7 +212,8 @@ class Exchange:
 
     def _budget_rejections(self) -> Rejections:
         pod = self.old
-        if pod["status"]["phase"] != "Running" or at(pod, "metadata.deletionTimestamp"):
+        is_inactive = pod["status"]["phase"] in ("Pending", "Succeeded", "Failed")
+        if is_inactive or at(pod, "metadata.deletionTimestamp"):
             return
         labels, is_ready = (
             at(pod, "metadata.labels", {}),
@@ -208,7 +225,7 @@ class Exchange:
         budgets = [
             e
             for e in self.plane.objects("PodDisruptionBudget")
-            if selector_matches(e.spec.selector, labels)
+            if e.metadata.namespace == self.namespace and selector_matches(e.spec.selector, labels)
         ]
         if budgets[1:]:
             yield 500, "the pod has several budgets"
@@ -255,8 +272,8 @@ class Exchange:
             yield from self._creation_rejections(obj)
             return
         yield from ((422, why) for why in update_errors(old, obj, self.sent.subresource))
-        is_careful = self.sent.type == "apply" and "force" not in self.query
-        for path in sorted(owned_paths(old, self.manager)[1]) if is_careful else ():
+        can_conflict = self.sent.type == "apply" and self.query.get("force") != "true"
+        for path in sorted(owned_paths(old, self.manager)[1]) if can_conflict else ():
             value = owned_value(self.body, path)
             is_written = path[-1] != "." and (path[0] == "f:status") == bool(self.sent.subresource)
             last = at(old, "metadata.annotations", {}).get(LAST_APPLIED, "{}")
@@ -270,8 +287,13 @@ class Exchange:
     def _creation_rejections(self, obj: Any) -> Rejections:
         if self.old:
             yield 409, "the object exists"
+        namespace = self.listed("Namespace").get(self.namespace)
+        label = at(namespace, "metadata.labels", {}).get("resource.kubernetes.io/admin-access")
+        if obj["kind"] in ("ResourceClaim", "ResourceClaimTemplate") and label != "true":
+            spec = at(obj, "spec.spec", obj["spec"])
+            if holds("devices.requests.exactly.adminAccess", spec):
+                yield 422, "the namespace does not allow adminAccess"
         if self.namespace not in _BUILT_IN_NAMESPACES:
-            namespace = self.listed("Namespace").get(self.namespace)
             if namespace is None:
                 yield 404, "the namespace does not exist"
             elif at(namespace, "metadata.deletionTimestamp"):

@@ -81,7 +81,8 @@ VALIDATED: Mapping[str, FieldRules] = {
             "template": IMMUTABLE.unless(lambda event: event.before.spec.suspend),
         }
     },
-    "Node": {"spec": {"podCIDRs": SET_ONCE, "providerID": SET_ONCE}},
+    "Node": {"spec": {"podCIDRs": SET_ONCE, "providerID": SET_ONCE, "externalID": IMMUTABLE}},
+    "IPAddress": {"spec": _immutable("parentRef")},
     "Service": {
         "spec": {
             "clusterIPs": _PRIMARY,
@@ -96,7 +97,7 @@ VALIDATED: Mapping[str, FieldRules] = {
     "Secret": {"type": IMMUTABLE, "immutable": _UNLESS_MUTABLE, "data": _UNLESS_MUTABLE},
     "PersistentVolume": {
         "spec": {
-            **_immutable("hostPath local nfs"),
+            **_immutable("hostPath local nfs iscsi"),
             "volumeMode": _VOLUME_MODE,
             "csi": {
                 **_immutable("driver volumeHandle readOnly fsType volumeAttributes"),
@@ -131,6 +132,8 @@ VALIDATED: Mapping[str, FieldRules] = {
     "ResourceClaim": _immutable("spec"),
     "ResourceClaimTemplate": _immutable("spec"),
     "ResourceSlice": {"spec": {**_immutable("driver nodeName"), "pool": _immutable("name")}},
-    "CustomResourceDefinition": {"spec": {"group": IMMUTABLE, "names": _immutable("plural")}},
+    "CustomResourceDefinition": {
+        "spec": {**_immutable("group scope"), "names": _immutable("plural kind")}
+    },
 }
 """By kind, the rules that the API server enforces on every writer."""

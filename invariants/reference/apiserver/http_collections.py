@@ -22,6 +22,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action
 
 _TERM = re.compile(r"(!?)([-\w./]+)(?:(!?=)([^,]*)| (in|notin) \((.*?)\))?")
+_ZERO_VALUES = {"spec.hostNetwork": False, "spec.unschedulable": False, "status.replicas": 0}
 _FINALIZERS = {"Foreground": "foregroundDeletion", "Orphan": "orphan"}
 
 
@@ -32,7 +33,7 @@ def _is_selected(obj: Any, query: Mapping[str, str]) -> bool:
         if matches == bool(absent or sign == "!=" or word == "notin"):
             return False
     for _, path, sign, value, _, _ in _TERM.findall(query.get("fieldSelector", "")):
-        found = at(obj, path, {"false": False, "0": 0}.get(value, ""))
+        found = at(obj, path, _ZERO_VALUES.get(path, ""))
         if ((found if isinstance(found, str) else str(found).lower()) == value) != (sign == "="):
             return False
     return True
@@ -157,7 +158,7 @@ def _after_deletion(obj: Any, kind: str, options: Any) -> tuple[int | None, list
     is_running = (
         kind == "Pod"
         and at(obj, "spec.nodeName")
-        and obj["status"]["phase"] in ("Pending", "Running")
+        and obj["status"]["phase"] not in ("Succeeded", "Failed")
     )
     grace = min(grace, wanted) if grace is not None else wanted if is_running else 0
     return (grace, sorted(finalizers)) if grace or finalizers or kind == "Namespace" else None
@@ -180,6 +181,7 @@ def deletion_follows_its_options(
         or it.is_dry_run
         or not it.is_predictable
         or not it.old
+        or any(it.option_rejections())
         or it.old["kind"] == "CustomResourceDefinition"  # its controller acts within the request
         or (it.sent.name and not it.is_accepted)
     ):

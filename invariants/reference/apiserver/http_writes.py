@@ -7,7 +7,9 @@ generated sessions meet (``KubeConfig.requests``).
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator
+from ipaddress import ip_network
 from typing import Any
 
 from wavetank.invariants.invariant import transition
@@ -16,10 +18,12 @@ from wavetank.invariants.kube.oracle.api_objects import (
     at,
     differences,
     field_of,
+    type_of,
+)
+from wavetank.invariants.kube.oracle.api_patches import (
     merge_patched,
     owned_paths,
     owned_value,
-    type_of,
 )
 from wavetank.invariants.kube.oracle.api_validation import object_errors
 from wavetank.invariants.kube.oracle.api_warnings import questionable_fields
@@ -34,6 +38,7 @@ from wavetank.model.api.json_text import json_value
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.schema.openapi import Field, struct
 from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action
@@ -81,6 +86,8 @@ def apiserver_rejects_exactly_invalid_requests(
     if not it.is_predictable:
         is_object = it.is_accepted and it.sends_object and not it.sent.subresource
         reasons = [(422, why) for why in object_errors(it.response)] if is_object else []
+        if it.sent.is_arbitrary and it.seen.code >= 500:
+            yield f"{it.seen.sentence()}, a server error: {it.response.get('message')}"
     else:
         reasons = [*it.option_rejections(), *(it.rejections() if it.sent.name else ())]
         if it.sent.name and not it.is_accepted and not reasons:
@@ -250,6 +257,20 @@ def dry_run_rejected_and_noop_requests_store_nothing(
             yield f"{it.seen.sentence()} and changed no field, but it wrote {changed[0]}"
 
 
+def _existence_errors(it: Exchange) -> Iterator[str]:
+    """A written object exists, unless it is terminating with no finalizer or grace period left."""
+    obj = it.seen.new or (it.requested if it.is_predictable else it.response)
+    is_finalized = at(it.old, "metadata.deletionTimestamp") and not (
+        at(it.old, "metadata.deletionGracePeriodSeconds")
+        or at(obj, "metadata.finalizers")
+        or at(it.old, "spec.finalizers")
+    )
+    if it.seen.new is None and not is_finalized:
+        yield "the object is not stored"
+    elif it.seen.new is not None and is_finalized:
+        yield "the object remains after its last finalizer is removed"
+
+
 @transition(
     "kube", source=f"{CONCEPTS}: resource versions", sees=(Exchanged,), needs=has_http_requests
 )
@@ -259,7 +280,11 @@ def http_response_matches_stored_object(
     """A response is what a GET then returns, or has the resourceVersion of the deletion."""
     it = exchange_of(observed[0], before)
     seen, kind = it.seen, at(it.seen.new or it.old, "kind")
-    if it.is_dry_run or not it.sent.name or it.response["kind"] != kind:
+    if it.is_dry_run or not it.sent.name:
+        return
+    if it.is_accepted and it.sends_object and it.sent.subresource != "scale":
+        yield from (f"{seen.sentence()}, but {each}" for each in _existence_errors(it))
+    if it.response["kind"] != kind:
         return
     if kind == "CustomResourceDefinition":  # its controllers write within the request
         return
@@ -269,7 +294,7 @@ def http_response_matches_stored_object(
             str(e.revision) for e in events if e.kind == "delete" and e.current.value.kind == kind
         ]
         if [version := at(seen.body, "metadata.resourceVersion")] != deleted:
-            yield f"{seen.sentence()} with resourceVersion {version}; it was gone at {deleted[0]}"
+            yield f"{seen.sentence()} with resourceVersion {version}; etcd deleted it at {deleted}"
     elif seen.new not in (None, seen.body):
         for each in differences(thaw(seen.new), it.response, Field(type_of(it.response))):
             yield f"{seen.sentence()}, but in the response {each}"
@@ -289,13 +314,17 @@ def service_allocations_match_services(
         return
     services = [encode_object(each) for each in after.objects("Service")]
     addresses = [ip for each in services for ip in at(each, "spec.clusterIPs", ()) if ip != "None"]
-    used = len(addresses) + sum(len(node_ports(each)) for each in services)
-    allocated = sum(len(each.given) for each in after.stored_objects("RangeAllocation"))
-    if used != allocated:
-        yield (
-            f"after {observed[0].sentence()}, Services use {used} cluster IPs and node ports, "
-            f"but {allocated} are allocated"
-        )
+    used = Counter([*addresses, *(str(port) for each in services for port in node_ports(each))])
+    first = {ADDRESSES[family]: ip_network(cidr)[0] for family, cidr in NETWORKS.items()}
+    allocated = Counter(
+        str(first.get(each.metadata.name, 0) + offset)
+        for each in after.stored_objects("RangeAllocation")
+        for offset in each.given
+    )
+    for each in sorted(used - allocated):
+        yield f"after {observed[0].sentence()}, a Service uses {each} without its own allocation"
+    for each in sorted(allocated - used):
+        yield f"after {observed[0].sentence()}, {each} is allocated, but no Service uses it"
 
 
 @transition("kube", source="pkg/api/pod/warnings.go", sees=(Exchanged,), needs=has_http_requests)
@@ -315,5 +344,5 @@ def warnings_name_questionable_fields(
     if type and is_new and (obj["kind"] != "Pod" or not it.old):
         found = set(re.findall(r'299 - "(spec\.[^ ]+): ', warnings))
         for path in sorted(found ^ set(questionable_fields(obj))):
-            which = "a needless" if path in found else "no"
+            which = "an unexpected" if path in found else "no"
             yield f"{it.seen.sentence()} with {which} warning about {path}"

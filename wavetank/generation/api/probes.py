@@ -20,7 +20,10 @@ from wavetank.invariants.kube.oracle.api_constraints import (
     parsed,
     values_at,
 )
-from wavetank.invariants.kube.oracle.api_objects import field_of, merge_patched, structs_in
+from wavetank.invariants.kube.oracle.api_objects import field_of, structs_in
+from wavetank.invariants.kube.oracle.api_patches import (
+    merge_patched,
+)
 from wavetank.invariants.kube.oracle.api_validation import field_error
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, is_disabled_field
 from wavetank.model.api.schema.openapi import Field, struct

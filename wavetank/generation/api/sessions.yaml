@@ -30,13 +30,14 @@ dependent: >-  # patterns for fields whose valid values depend on rules that are
   \w+.extendedResourceName \w+.perDeviceNodeSelection \w+.allNodes Device.nodeName DeviceAttribute.\w+
   APIServiceSpec.(group|version) CronJobSpec.(schedule|timeZone) PriorityLevelConfigurationSpec.type
   EndpointPort.port Event.deprecatedCount Device(Sub)?Request.name PodSpec.containers JobSpec.selector
-  ServiceCIDRSpec.cidrs NodeSpec.externalID CustomResourceDefinitionSpec.scope \w+.adminAccess
-  \w+.(conditions|allocatedResourceStatuses|observedGeneration|terminatingReplicas|matchingPrecedence)
+  \w+.(adminAccess|conditions|allocatedResourceStatuses|observedGeneration)
   DeviceRequestAllocationResult.\w+ PodSpec.hostnameOverride
 selectable:
   core/v1/Pod: spec.serviceAccountName status.podIP status.phase
   core/v1/Node: spec.unschedulable
   core/v1/Secret: type
+  resource/v1/ResourceSlice: spec.driver spec.nodeName
+  certificates/v1/CertificateSigningRequest: spec.signerName
   core/v1/Service: spec.type spec.clusterIP
   core/v1/Event: involvedObject.kind involvedObject.name involvedObject.namespace reason type
   events/v1/Event: regarding.name regarding.namespace reportingController reason
@@ -72,7 +73,7 @@ objects:  # more samples: small ones make probes cheap
 schemas:  # the schema of a custom resource's field, a valid value, and more values
   - [{type: integer, minimum: 0, maximum: 0}, 0, -1, 1]
   - [{type: number, minimum: 1, maximum: 2, exclusiveMinimum: true, exclusiveMaximum: true}, 1.5, 1, 2]
-  - [{type: number, multipleOf: 0.5}, 2.5, 1.25]
+  - [{type: number, multipleOf: 0.1}, 0.3, 1.25]
   - [{type: integer, format: int32}, 2147483647, -2147483648, true, 1.5]
   - [{type: integer, format: int64}, 9223372036854775807, "1"]
   - [{type: boolean, default: true}, false, 0]
@@ -178,6 +179,7 @@ sessions:
     - apply?fieldManager=a: &first {<<: *label, spec: {<<: *workload, replicas: 2, minReadySeconds: 1}, status: {replicas: 5}}
     - apply?fieldManager=a: *first
     - apply?fieldManager=b: {spec: {replicas: 3}}
+    - apply?fieldManager=b&force=false: {spec: {replicas: 3}}
     - apply?fieldManager=b: {spec: {minReadySeconds: 1, template: {spec: {containers: [{name: d, image: d}]}}}}
     - apply/status?fieldManager=c: {spec: {replicas: 7}, status: {replicas: 1}}
     - merge/scale: {spec: {replicas: 4}}
@@ -238,6 +240,7 @@ sessions:
     - list?labelSelector=app!=web&resourceVersion=0:
     - list?labelSelector=app in (web,db),size notin (1):
     - list?fieldSelector=spec.nodeName=:
+    - list?fieldSelector=spec.nodeName=0:
     - list?fieldSelector=spec.nodeName!=n1,status.phase=Pending&resourceVersion=0:
     - list?fieldSelector=spec.hostNetwork=false:
     - list?fieldSelector=metadata.name=a:
@@ -395,6 +398,7 @@ sessions:
     - try: {spec: {template: {spec: {restartPolicy: Always}}}}
     - merge: {spec: {template: {metadata: {annotations: {a: b}}, spec: {nodeSelector: {a: b}, tolerations: [{operator: Exists}], schedulingGates: [{name: a}]}}}}
     - merge: {spec: {template: {spec: {hostname: h}}}}
+    - merge: {spec: {template: {spec: {affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: zone}]}}}}}}
     - merge: {spec: {completions: 3, parallelism: 3, backoffLimit: 1, activeDeadlineSeconds: 900, ttlSecondsAfterFinished: 9}}
     - merge: {spec: {completions: 4}}
     - merge: {spec: {managedBy: example.com/a}}
@@ -449,6 +453,7 @@ sessions:
     - merge/status: {status: {phase: Bound, capacity: {storage: 1Gi}}}
     - merge: *grow
     - merge: {spec: {resources: {requests: {storage: 1Mi}}}}
+    - merge: {spec: {volumeAttributesClassName: a, resources: {requests: {storage: 1536Mi}}}}
     - create: {kind: IngressClass, metadata: {name: a, annotations: &ingress {ingressclass.kubernetes.io/is-default-class: "true"}}, spec: {controller: example.com/c}}
     - create: {kind: IngressClass, metadata: {name: b, annotations: *ingress}, spec: {controller: example.com/c}}
     - create: {kind: Ingress, spec: {rules: [{host: "*.example.com"}]}}
@@ -524,7 +529,7 @@ sessions:
     - try: {spec: {flag: abc}}
     - try: {spec: {flag: A}}
     - try: {spec: {port: true}}
-    - mistake: {metadata: {name: t}, spec: {zero: 1}}
+    - try: {spec: {zero: 1}}
     - try: {spec: {tags: [a, a]}}
     - try: {spec: {tags: [a, b, c]}}
     - try: {spec: {cabins: {a: {}}}}
@@ -619,6 +624,7 @@ sessions:
     - create: {kind: LimitRange, spec: {limits: [{type: Pod, max: {memory: 1Mi}, min: {cpu: "1"}}, {type: Container, maxLimitRequestRatio: {memory: "2"}}, {type: PersistentVolumeClaim, min: {storage: 2Gi}, max: {storage: 2Gi}}]}}
     - try: {spec: {limits: [{type: Container, max: {cpu: "1"}}]}}
     - try: {spec: {limits: [{type: Container, min: {cpu: "1"}}]}}
+    - try: {spec: {limits: [{type: Container, min: {ephemeral-storage: 1Mi}, max: {cpu: "1"}, default: {memory: 1Mi}}]}}
     - use: {kind: PersistentVolumeClaim, metadata: {name: old}, spec: *claim}
     - try: {}
     - try: *grow
@@ -691,6 +697,7 @@ sessions:
     - create: {kind: Pod, metadata: {name: whole}, spec: {containers: [*sized], resources: {requests: {cpu: "1", memory: 1Mi}, limits: {memory: 2Mi}}}}
     - merge/resize?dryRun=All: {spec: {resources: {requests: {cpu: "2"}}}}
     - merge/resize?dryRun=All: {spec: {resources: {limits: null}}}
+    - strategic/resize?dryRun=All: *two
     - create: {kind: Pod, metadata: {name: exact}, spec: {containers: [*exact]}}
     - strategic/resize: {spec: {containers: [{name: c, resources: {limits: {cpu: "2"}}}]}}
     - create: {kind: Pod, metadata: {name: windows}, spec: {os: {name: windows}, containers: [*sized]}}
@@ -706,6 +713,7 @@ sessions:
     - merge: {spec: {affinity: null}}
     - merge: {spec: {affinity: &near {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: zone}]}}}}
   evictions:
+    - create: {kind: PodDisruptionBudget, metadata: {namespace: kube-system}, spec: {minAvailable: 1, selector: {}}}
     - create: {kind: Pod, spec: {<<: *spec, nodeName: n1}}
     - merge/status: {status: {phase: Running}}
     - create: &budget {kind: PodDisruptionBudget, spec: {minAvailable: 1, selector: {}}}
@@ -747,6 +755,8 @@ sessions:
     - delete: {orphanDependents: true}
     - delete: {orphanDependents: false}
     - use: {kind: Lease, spec: {holderIdentity: a}}
+    - put?dryRun=All: {}
+    - use: {kind: RuntimeClass, handler: a}
     - put?dryRun=All: {}
   relations:  # between the items of lists and maps, which probes do not vary
     - use: *pod
@@ -812,6 +822,9 @@ sessions:
     - merge: {spec: {csi: {controllerExpandSecretRef: {name: b, namespace: a}}}}
     - merge: {spec: {csi: {volumeHandle: b}}}
     - merge: {spec: {nodeAffinity: null}}
+    - create: {kind: ResourceClaimTemplate, spec: {spec: {}}}
+    - merge: *label
+    - try: {spec: {spec: {devices: {requests: [{name: a, exactly: {deviceClassName: a, adminAccess: true}}]}}}}
   budgets:
     - create: {<<: *pod, spec: {<<: *spec, nodeName: n1}}
     - merge/status: *running

@@ -15,7 +15,17 @@ from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
 
 REJECTS = "apiserver_rejects_exactly_invalid_requests"
 STORES = "write_stores_requested_fields_and_defaults"
+RESPONDS = "http_response_matches_stored_object"
 FAULTS = [
+    (RESPONDS, "options", "apiserver.creation._stored", "if terms.dry_run:", "if True:"),
+    (RESPONDS, "deletions", "apiserver.change._written", "not is_held(changed)", "False"),
+    (
+        "service_allocations_match_services",
+        "families",
+        "apiserver.ranges.address_at",
+        "+ number",
+        "+ number + 1",
+    ),
     (
         "warnings_name_questionable_fields",
         "relations",

@@ -1,0 +1,136 @@
+"""The result of each type of patch, and the field ownership on which an apply depends.
+
+Sources: RFC 7386, RFC 6902, and the documentation of strategic merge patch and Server-Side Apply.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, TypeAlias
+
+from wavetank.invariants.kube.oracle.api_objects import at, copy_of, field_of, type_of
+from wavetank.model.api.json_text import json_value
+from wavetank.model.api.schema.openapi import Field
+
+OwnedPath: TypeAlias = tuple[str, ...]
+"""A path in ``fieldsV1``, such as ``("f:spec", "f:replicas")``."""
+
+
+def merge_patched(data: Any, patch: Any, type: str = "") -> Any:
+    """Return the result of a merge patch, which is strategic if the struct's ``type`` is given."""
+    if not isinstance(patch, dict):
+        return patch
+    result = dict(data) if isinstance(data, dict) and patch.get("$patch") != "replace" else {}
+    for key, value in patch.items():
+        field, (directive, _, name) = field_of(type, key), key.partition("/")
+        if directive == "$deleteFromPrimitiveList":
+            result[name] = [each for each in result.get(name, ()) if each not in value]
+        elif value is None:
+            result.pop(key, None)
+        elif isinstance(value, list) and (field.merge_key or "merge" in field.strategy):
+            result[key] = _merged_list(result.get(key) or [], value, field)
+        elif not key.startswith("$"):
+            result[key] = merge_patched(result.get(key), value, field.type)
+    return {key: value for key, value in result.items() if key in patch.get("$retainKeys", result)}
+
+
+def _merged_list(items: list[Any], patch: list[Any], field: Field) -> list[Any]:
+    if not field.merge_key:
+        return list(dict.fromkeys((*items, *patch)))
+    by_key = {each[field.merge_key]: each for each in items}
+    for each in patch:
+        key = each[field.merge_key]
+        by_key[key] = merge_patched(by_key.get(key), each, field.type[2:])
+        if each.get("$patch") == "delete":
+            del by_key[key]
+    return list(by_key.values())
+
+
+def json_patched(data: Any, operations: list[Any]) -> Any:
+    """Return the result of a JSON patch, or None if it fails. Negative indexes count backwards."""
+    data = copy_of(data)
+
+    def locate(pointer: str) -> tuple[Any, Any]:
+        parent: Any = [data]
+        key: Any = 0
+        for part in pointer.split("/")[1:]:
+            parent, key = parent[key], part.replace("~1", "/").replace("~0", "~")
+            if isinstance(parent, list):
+                key = len(parent) if key == "-" else int(key)
+        return parent, key
+
+    try:
+        for each in operations:
+            name, value = each["op"], each.get("value")
+            if name in ("copy", "move"):
+                parent, key = locate(each["from"])
+                value = parent.pop(key) if name == "move" else copy_of(parent[key])
+            parent, key = locate(each["path"])
+            if name == "test":
+                if value != (parent.get(key) if isinstance(parent, dict) else parent[key]):
+                    return None
+            elif name == "remove":
+                del parent[key]
+            elif name == "replace" or isinstance(parent, dict):
+                parent[key] = value
+            else:
+                parent.insert(range(len(parent) + 1)[key], value)
+    except LookupError:
+        return None
+    return data
+
+
+def _paths(tree: Mapping[str, Any], prefix: OwnedPath = ()) -> Iterator[OwnedPath]:
+    for key, inner in tree.items():
+        yield from _paths(inner, (*prefix, key)) if inner else [(*prefix, key)]
+
+
+def owned_paths(obj: Any, manager: tuple[str, str, str]) -> tuple[set[OwnedPath], set[OwnedPath]]:
+    """Return the paths that a (name, operation, subresource) owns, and those that others own."""
+    found: tuple[set[OwnedPath], set[OwnedPath]] = set(), set()
+    for each in at(obj, "metadata.managedFields", ()):
+        is_other = (each["manager"], each["operation"], each.get("subresource", "")) != manager
+        found[is_other].update(_paths(each["fieldsV1"]))
+    return found
+
+
+def owned_value(data: Any, path: OwnedPath) -> Any:
+    """Return the value at a path, or None. A final ``.`` stands for the map or item itself."""
+    for step in path:
+        if data is None or step == ".":
+            break
+        if step.startswith("f:"):
+            data = data.get(step[2:])
+        elif step.startswith("v:"):
+            data = next((each for each in data if each == json_value(step[2:])), None)
+        else:
+            key = json_value(step[2:]).items()
+            data = next((e for e in data if key <= ({"protocol": "TCP"} | e).items()), None)
+    return data
+
+
+def _merged_by(schema: Any, old: Any, new: Any) -> Any:
+    """Merge by a custom resource's schema. Items with the same keys are replaced."""
+    if isinstance(new, dict) and isinstance(old, dict):
+        return old | {
+            k: _merged_by(at(schema, f"properties.{k}", {}), old.get(k), v) for k, v in new.items()
+        }
+    if old and schema.get("x-kubernetes-list-type") in ("set", "map"):
+        keys = schema.get("x-kubernetes-list-map-keys")
+        return list({str([*map(e.get, keys)] if keys else e): e for e in (*old, *new)}.values())
+    return new
+
+
+def applied(old: Any, body: Any, manager: tuple[str, str, str], schema: Any = None) -> Any:
+    """Return the result of an apply: it also removes what only its manager owned and now omits."""
+    result = copy_of(
+        _merged_by(schema, old, body) if schema else merge_patched(old, body, type_of(body))
+    )
+    own, foreign = owned_paths(old, manager)
+    for path in sorted(own - foreign):
+        path = path[:-1] if path[-1] == "." else path
+        parent, value = owned_value(result, path[:-1]), owned_value(result, path)
+        is_shared = any(each[: len(path)] == path for each in foreign)
+        if value is not None and owned_value(body, path) is None and not is_shared:
+            del parent[parent.index(value) if isinstance(parent, list) else path[-1][2:]]
+    return result
