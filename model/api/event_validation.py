@@ -52,6 +52,8 @@ def strictly(old: Event | None, new: Event) -> Iterator[Cause]:
     yield from named(new.metadata.name or None, not_a_subdomain, "metadata.name")
     if "series" in data and data["series"].get("count", 0) < 2:
         yield Cause("series.count", INVALID, "must be at least 2")
+    if "series" in data and not data["series"].get("lastObservedTime"):
+        yield Cause("series.lastObservedTime", REQUIRED, "the field is missing")
     if not data.get("eventTime"):
         yield Cause("eventTime", REQUIRED, "the field is missing")
     if new.type not in ("Normal", "Warning"):

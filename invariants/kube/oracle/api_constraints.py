@@ -211,6 +211,7 @@ QueuingConfiguration: queues handSize>queues
 ResourceQuotaSpec: scopes=NotTerminating hard.services
 PriorityClass: metadata.name=system-other
 Event: regarding !type=Normal|Warning eventTime; eventTime !action; regarding series !series.count>1
+Event: regarding series !series.lastObservedTime
 ControllerRevision: !data
 MetricIdentifier: !name
 NodeSelector: !nodeSelectorTerms

@@ -25,6 +25,7 @@ admissionregistration/v1/ValidatingWebhook failurePolicy matchPolicy timeoutSeco
 admissionregistration/v1/Validation reason
 admissionregistration/v1/WebhookClientConfig url
 apiextensions/v1/JSONSchemaProps x-kubernetes-list-type x-kubernetes-map-type
+apiregistration/v1/ServiceReference port
 apps/v1/DaemonSetSpec revisionHistoryLimit
 apps/v1/DaemonSetStatus collisionCount
 apps/v1/DeploymentSpec replicas revisionHistoryLimit progressDeadlineSeconds

@@ -435,6 +435,7 @@ sessions:
     - create: {kind: Secret, data: {a: YQ==}, stringData: {a: b, c: ""}}
     - merge: {type: example.com/a}
     - create: {kind: Event, apiVersion: events.k8s.io/v1, regarding: {kind: Node, name: a}, reason: R, type: Normal, action: A, eventTime: "2020-01-01T00:00:00.000001Z", reportingController: example.com/c, reportingInstance: i}
+    - try: {series: {count: 2, lastObservedTime: "2020-01-01T00:00:01.000001Z"}}
     - list?fieldSelector=reportingController=example.com/c,regarding.kind=Node:
 
   admission:
