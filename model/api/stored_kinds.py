@@ -239,7 +239,7 @@ def stored_object(obj: Any) -> Iterator[Cause]:
             if not _is_cidr(str(cidr)):
                 yield Cause(f"spec.cidrs[{number}]", INVALID, "expected a range like 10.9.8.0/24")
         ranges = obj.spec.rest.get("cidrs") or ()
-        if len(ranges) == 2 and (":" in ranges[0]) == (":" in ranges[1]):
+        if len({":" in each for each in ranges}) < len(ranges):
             yield Cause("spec.cidrs", INVALID, "expected at most one range for each IP family")
 
 
