@@ -2,8 +2,11 @@
 
 from random import Random
 
+import pytest
+
 from wavetank.generation.clusters import build_cluster
 from wavetank.invariants.checker import Checker
+from wavetank.model.api.codec import encode
 from wavetank.model.worlds.kube import KUBE
 from wavetank.scenarios.search import ScenarioSearch
 from wavetank.scenarios.seed_corpus import Scenario
@@ -34,6 +37,13 @@ def test_an_invalid_value_is_skipped_at_the_start_and_rejected_as_an_edit():
     assert [each.spec.replicas for each in world.config.edits] == [-1]
     assert world.wishes == world.config.wishes - 1
     assert [each.spec.replicas for each in world.objects("Deployment")] == [1]
+
+
+@pytest.mark.parametrize(("field", "surges"), [("maxSurge", True), ("maxUnavailable", False)])
+def test_the_limits_of_a_rollout_stay_in_proportion_to_the_cluster(field, surges):
+    recipe = {"web.surge": surges, "vary.field": f"RollingUpdateDaemonSet.{field}=max"}
+    (web,) = build_cluster({"subject": "daemon_set", **recipe}).config.objects
+    assert encode(web)["spec"]["updateStrategy"]["rollingUpdate"][field] == 100
 
 
 def test_a_patch_edits_a_pod_that_a_controller_created():

@@ -60,7 +60,11 @@ def _values(struct: str, key: str) -> Mapping[str, Any]:
         del values["max"]
     elif prefix == "RollingUpdateDeployment.maxSurge":
         values["max"] = 6  # proportional scaling creates that many further pods
+    elif prefix.startswith("RollingUpdateDaemonSet."):
+        values["max"] = 100  # these count nodes, and no generated cluster has as many
     values = {name: v for name, v in values.items() if is_written(v, struct, key, field)}
+    if prefix == "OwnerReference.apiVersion":
+        values["empty"] = None  # invalid either way, but the model accepts "" for a built-in kind
     if not field.required:  # Kubernetes takes most empty values for unset
         values["unset"] = None
     is_fixed = prefix in _FIXED or key == "metadata" or is_envelope(struct, key)
