@@ -24,7 +24,7 @@ from wavetank.invariants.kube.oracle.claims import (
     violates_volume_affinity as violates_volume_affinity,
 )
 from wavetank.invariants.kube.oracle.filters import PlacedPods
-from wavetank.invariants.kube.oracle.names import BINDER_CONTROLLER
+from wavetank.invariants.kube.oracle.names import BINDER_CONTROLLER, SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.step_diff import depends_on
@@ -46,6 +46,8 @@ _MIGRATED_DRIVERS = frozenset(
 )
 """The CSI drivers whose attach limits also count in-tree volumes."""
 
+_EPHEMERAL_CLAIMS = "wavetank.dev/ephemeral-claims"
+
 _CURRENT, _DEPRECATED = "topology.kubernetes.io/", "failure-domain.beta.kubernetes.io/"
 _TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "region")]
 
@@ -66,7 +68,7 @@ def claim_keys(pod: Pod) -> list[str]:
     volumes = (pod.spec.rest.get("volumes") or ()) if pod.spec.rest else ()
     sources = (each.get("persistentVolumeClaim") for each in volumes)
     names = [each["claimName"] for each in sources if each]
-    if "wavetank.dev/ephemeral-claims" in pod.metadata.annotations:
+    if _EPHEMERAL_CLAIMS in pod.metadata.annotations:
         names += (f"{pod.metadata.name}-{each['name']}" for each in volumes if "ephemeral" in each)
     return [f"{pod.metadata.namespace}/{name}" for name in names]
 
@@ -96,6 +98,8 @@ def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]
         return []
     if storage and any(_has_void_reservation(storage, e) for e in unbound_claims(storage, pod)):
         return []
+    if storage and SCHEDULER_PROCESS in plane.config.real_components and _has_ignored_volume(pod):
+        return []
     placed = [
         (each, each.spec.node_name)
         for each in plane.objects(Pod.kind)
@@ -107,6 +111,12 @@ def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]
         if find_volume_conflict(storage, pod, node, placed) is None
         and not is_volume_fit_uncertain(storage, pod, node, placed)
     ]
+
+
+def _has_ignored_volume(pod: Pod) -> bool:
+    """Return whether an ephemeral volume gets no claim. Only a real scheduler waits for one."""
+    is_ignored = _EPHEMERAL_CLAIMS not in pod.metadata.annotations
+    return is_ignored and any("ephemeral" in each for each in pod.spec.rest["volumes"])
 
 
 def _has_void_reservation(storage: StorageObjects, claim: Any) -> bool:
