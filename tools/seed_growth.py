@@ -56,7 +56,7 @@ _SORTS_OF_PATTERN = {
 
 
 class _RecordedSearch(ScenarioSearch):
-    def _suits_session(self, *_: object) -> bool:
+    def _is_stock(self, *_: object) -> bool:
         return True  # the recorder is not a user's invariant
 
 

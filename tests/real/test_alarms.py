@@ -44,6 +44,17 @@ CORRECT = {
         "settle",
         ("scheduler",),
     ),
+    "the scheduler waits for the claim of an ephemeral volume": (
+        {"subject": "volume_scheduling", "vary.volumes": "ephemeral"},
+        "settle",
+        ("scheduler",),
+    ),
+    "no owner reference lacks its API version": (
+        {"subject": "owner_graph", "s.owners": "R"}
+        | {"vary.field": "OwnerReference.apiVersion=empty"},
+        "settle; delete_matching 3 r",
+        ("config-garbage-collector",),
+    ),
 }
 
 DEFECTIVE = {
@@ -75,6 +86,12 @@ def test_a_seed_starts_on_the_second_only_if_it_says_so():
     kube = model_named("kube")
     assert trial_of(kube, Scenario.from_json(seed.to_json())).phase == 0
     assert trial_of(kube, Scenario(seed.recipe, seed.script)).phase > 0
+
+
+def test_a_written_seed_replaces_the_component_that_its_file_is_about():
+    (seed,) = (each for each in real_seeds() if each.name == "scheduler/choice of victims")
+    assert trial_of(model_named("kube"), seed).components == ("scheduler",)
+    assert seed in seeds_by_subject("scheduler")
 
 
 def test_a_hunt_plays_each_seed_with_and_without_its_variations():

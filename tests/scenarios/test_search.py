@@ -8,6 +8,7 @@ from attrs import evolve
 
 from wavetank.extensions import invariants_for
 from wavetank.generation.clusters import build_cluster, mutate_cluster, random_cluster
+from wavetank.generation.control_plane import IDLE
 from wavetank.generation.subjects import all_subjects
 from wavetank.hunts.request import HuntRequest
 from wavetank.hunts.scenario_runs import seed_slices
@@ -52,10 +53,22 @@ def test_the_tasks_of_a_parallel_hunt_share_out_all_seeds():
 @pytest.mark.parametrize("part", range(16))
 def test_the_shipped_seeds_hold_on_the_unmodified_model(part):
     search = ScenarioSearch(CHECKER, Random(0), is_reached=lambda target: True)
-    for seed in (each for whole in shipped_seeds()[part::16] for each in whole.expanded()):
+    seeds = [seed for tier in seed_tiers() for seed in tier if not seed.is_snapshot]
+    for seed in (each for whole in seeds[part::16] for each in whole.expanded()):
         outcome = search.play(seed)
         assert outcome is not None, search.rejected
         assert not outcome.run.findings, seed.to_json()
+
+
+@pytest.mark.parametrize("has_own_checks", [False, True])
+def test_idle_controllers_run_under_a_users_checks(has_own_checks):
+    search = ScenarioSearch(CHECKER, Random(0), has_own_checks=has_own_checks)
+    run = search.play(Scenario({"subject": "deployment", IDLE: "scheduler"}, ("stop",))).run
+    assert ("scheduler" in run.world.names) == has_own_checks
+
+
+def test_all_controllers_run_in_the_seeds_that_a_search_changes():
+    assert not any(IDLE in each.varied().recipe for each in shipped_seeds())
 
 
 def test_a_seed_survives_its_file_format():

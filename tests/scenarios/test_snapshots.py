@@ -1,6 +1,7 @@
 """Snapshot seeds are valid, hold on the model, and expose faults of the controllers."""
 
 from random import Random
+from unittest.mock import patch
 
 import pytest
 
@@ -15,6 +16,7 @@ from wavetank.model.worlds.kube import KUBE
 from wavetank.scenarios.search import ScenarioSearch
 from wavetank.scenarios.seed_corpus import real_seeds, seed_tiers
 from wavetank.scenarios.shrink import shrink_scenario
+from wavetank.stateful.screening import Screening
 
 SEEDS = {each.name: each for each in seed_tiers()[0]}
 SNAPSHOTS = [name for name, each in SEEDS.items() if each.is_snapshot]
@@ -42,6 +44,16 @@ def test_a_snapshot_is_played_only_as_it_is_written():
     assert SNAPSHOTS and not any(each.is_snapshot for each in real_seeds())
     search = ScenarioSearch(CHECKER, Random(0), adapt=lambda config: evolve(config, api_servers=2))
     assert search.play(SEEDS[SNAPSHOTS[0]]) is None
+
+
+def test_a_machines_own_checks_see_no_snapshot():
+    def first_snapshot(has_own_checks):
+        screening = Screening(Checker.of(KUBE, ()), lambda each: each, Random(0), has_own_checks)
+        return screening.find_failure(1, lambda outcome: outcome.scenario.is_snapshot)
+
+    seed = SEEDS["batch/time_to_live"]
+    with patch("wavetank.stateful.screening.shuffled_seeds", lambda random: [seed]):
+        assert first_snapshot(False) and not first_snapshot(True)
 
 
 @pytest.mark.slow

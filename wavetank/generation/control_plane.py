@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.generation.choices import Choices
+from wavetank.generation.choices import Choices, Recipe
 from wavetank.generation.draft import Draft, identity
 from wavetank.model.client.flags import BUDGET_CONDITIONS, CRON_JOB_LOOKUP, FULL_STATUS
 from wavetank.model.cluster.edits import ObjectPatch
@@ -19,6 +19,11 @@ _OPTIONAL_BEHAVIOUR = {
     "StorageClass": FULL_STATUS,
 }
 """The flags that switch on further parts of a controller, by the kind that it manages."""
+
+
+def without_idle(recipe: Recipe) -> Recipe:
+    """Return the recipe in which all controllers run."""
+    return {name: value for name, value in recipe.items() if name != IDLE}
 
 
 def add_control_plane(choices: Choices, draft: Draft) -> None:

@@ -22,6 +22,7 @@ from wavetank.generation.clusters import (
     mutate_cluster,
     prepared_recipes,
 )
+from wavetank.generation.control_plane import IDLE, without_idle
 from wavetank.generation.subjects import all_subjects
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import is_user_declared
@@ -100,6 +101,7 @@ class ScenarioSearch:
     - ``subjects``: the subjects to generate; empty for all, and for variants and templates too.
     - ``covering``: the combinations that earlier scenarios have covered; it is added to.
     - ``is_reached``: whether a coverage target has been reached, so that no run needs to seek it.
+    - ``has_own_checks``: the caller also judges the runs, with checks that a user wrote.
     """
 
     def __init__(
@@ -111,6 +113,7 @@ class ScenarioSearch:
         subjects: Sequence[str] = (),
         covering: Covering | None = None,
         is_reached: Callable[[Any], object] = lambda target: False,
+        has_own_checks: bool = False,
     ) -> None:
         self.covering = covering or Covering()
         self.seen: set[Hashable] = set()
@@ -119,6 +122,7 @@ class ScenarioSearch:
         self._take_conditions, self._is_reached = take_conditions, is_reached
         self._yields = dict.fromkeys(subjects or all_subjects(), 1.0)
         self._has_prepared = not subjects
+        self._is_custom = has_own_checks or any(map(is_user_declared, checker.invariants))
         self._kept: list[_Kept] = []
         self._tried: Counter[str] = Counter()
         self._trunk: Scenario | None = None
@@ -173,8 +177,10 @@ class ScenarioSearch:
         self._take_conditions()
         config = self._adapt(cluster.config)
         is_forged = cluster.config.requests or cluster.config.running
-        if config is None or (is_forged and not self._suits_session(cluster, config)):
+        if config is None or (is_forged and not self._is_stock(cluster, config)):
             return None
+        if IDLE in cluster.recipe and not self._is_stock(cluster, config):
+            return self._start(build_cluster(without_idle(cluster.recipe)))
         try:
             run = Run(self._checker.layer, config, self._checker)
         except ValueError as error:  # the API server rejects one of the objects
@@ -186,10 +192,9 @@ class ScenarioSearch:
                 run.step(Restart(name))
         return _Position(Player(run, evolve(cluster, config=run.config)), self._features())
 
-    def _suits_session(self, cluster: Cluster, config: Any) -> bool:
-        """Return False under a user's settings or invariants, which forged statuses may break."""
-        is_custom = any(map(is_user_declared, self._checker.invariants))
-        return not is_custom and bool(config == cluster.config)
+    def _is_stock(self, cluster: Cluster, config: Any) -> bool:
+        """Return False under a user's settings or checks, which may assume an ordinary cluster."""
+        return not self._is_custom and bool(config == cluster.config)
 
     def _features(self) -> frozenset[Hashable]:
         return frozenset(self._take_conditions())

@@ -14,8 +14,8 @@ Building and starting a cluster costs more than most scripts, so a seed may do m
 The YAML files in ``seeds/written/`` are edited directly, and no rebuild changes them. Each maps
 names to seeds; names that start with a dot only hold anchors. In place of ``cluster``, such a seed
 may have the keys of ``literal_clusters.py``, with ``edits`` as a mapping, so that scripts can say
-``edit NAME``. A branch without a number continues from the end of the script. ``about`` names the
-component that a hunt of real binaries replaces.
+``edit NAME``. A branch without a number continues from the end of the script. A file's ``.about``
+names the component that a hunt of real binaries replaces.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ from random import Random
 from typing import Any
 
 import yaml
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.generation.choices import Recipe
+from wavetank.generation.control_plane import without_idle
 
 RANK_JITTER = 1.5
 """Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
@@ -143,7 +144,8 @@ def read_scenarios(path: Path) -> list[Scenario]:
 def read_written(path: Path) -> list[Scenario]:
     """Read one YAML file of seeds. Raises ``ValueError`` if a script names an unknown edit."""
     data = yaml.load(path.read_bytes(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    return [_written(f"{path.stem}/{k}", dict(v)) for k, v in data.items() if not k.startswith(".")]
+    about = {"about": data[".about"]} if ".about" in data else {}
+    return [_written(f"{path.stem}/{k}", about | v) for k, v in data.items() if k[0] != "."]
 
 
 def _written(name: str, data: dict[str, Any]) -> Scenario:
@@ -190,8 +192,16 @@ def seed_tiers() -> tuple[tuple[Scenario, ...], tuple[Scenario, ...]]:
 
 @cache
 def shipped_seeds() -> tuple[Scenario, ...]:
-    """Return the seeds that a search may change, the most valuable first."""
-    return tuple(seed for tier in seed_tiers() for seed in tier if not seed.is_snapshot)
+    """Return the seeds that a search may change, the most valuable first.
+
+    All their controllers run, because another script may need one that is idle in the seed's.
+    """
+    return tuple(
+        evolve(seed, recipe=without_idle(seed.recipe), vary=without_idle(seed.vary))
+        for tier in seed_tiers()
+        for seed in tier
+        if not seed.is_snapshot
+    )
 
 
 @cache

@@ -162,7 +162,8 @@ class GeneratedStarts:
         screens = self._has_built_in_checks or self._fails_own_checks is not None
         if screens and self._steps_due and not self._failing and self._error is None:
             if self._screening is None:
-                self._screening = Screening(self.base.start.checker, self._adapt, Random(key))
+                checker, has_own = self.base.start.checker, self._fails_own_checks is not None
+                self._screening = Screening(checker, self._adapt, Random(key), has_own)
             try:
                 with untimed():
                     found = self._screening.find_failure(self._steps_due, self._fails)

@@ -28,11 +28,17 @@ MIN_GUIDED_STEPS = 4000
 
 
 class Screening:
-    """One test's search, which advances in batches. ``adapt`` is as in :class:`ScenarioSearch`."""
+    """One test's search, which advances in batches. The arguments are ``ScenarioSearch``'s."""
 
-    def __init__(self, checker: Checker[Any], adapt: Callable[[Any], Any], random: Random) -> None:
+    def __init__(
+        self,
+        checker: Checker[Any],
+        adapt: Callable[[Any], Any],
+        random: Random,
+        has_own_checks: bool = False,
+    ) -> None:
         self._seeds = (each for seed in shuffled_seeds(random) for each in seed.expanded())
-        self._played = ScenarioSearch(checker, random, adapt=adapt)
+        self._played = ScenarioSearch(checker, random, adapt=adapt, has_own_checks=has_own_checks)
         guided = ScenarioSearch(
             checker, random, self._take_conditions, adapt, covering=self._played.covering
         )

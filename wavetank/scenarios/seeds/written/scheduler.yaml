@@ -1,5 +1,6 @@
 # The scheduler is compared with its cache in every step. So kubelets are held, and branches
 # end without a recovery phase.
+.about: scheduler
 .parts:
   - &zone topology.kubernetes.io/zone
   - &host kubernetes.io/hostname
