@@ -25,6 +25,7 @@ from wavetank.model.apiserver.creation import create
 from wavetank.model.apiserver.custom import merged_by, not_looked_at, struct_of_row
 from wavetank.model.apiserver.definitions import delete_definition
 from wavetank.model.apiserver.deletion import VERSION_IS_LOST, delete
+from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, POLICY
 from wavetank.model.apiserver.listing import list_data, listed, too_new
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.namespaces import delete_namespace
@@ -120,6 +121,9 @@ def tracked(call: Call, obj: Any, found: KeyValue | None = None) -> Any:
     new = object_data(obj, 0, version, release)
     if obj.kind == Namespace.kind and obj.spec.finalizers == ("kubernetes",):  # set by the server
         new["spec"] = {} if live is None else live["spec"]
+    for key in (FAMILIES_AT, POLICY, IPS) if obj.kind == "Service" else ():
+        if key not in obj.spec.rest:  # defaulted on read, so not the client's
+            new["spec"].pop(key, None)
     if obj.kind == "DaemonSet" and (
         found is None or TEMPLATE_GENERATION in found.value.metadata.annotations
     ):

@@ -101,3 +101,7 @@ pods:
   - [PATCH pods/x/status, {status: !each [{nominatedNodeName: A_b}, {observedGeneration: -1}]}, *merge]
   - [POST pods, {metadata: {name: whole}, spec: {resources: &one {requests: {cpu: "1"}}, containers: [{<<: *c, resources: *one}]}}]
   - [PATCH pods/whole/resize, {spec: {containers: [{name: c, resources: {requests: {cpu: "2"}}}]}}, *strategic]
+service-owners:
+  - MANAGED
+  - [POST services, {metadata: *x, spec: {clusterIP: None, selector: {a: b}}}]
+  - [PATCH services/x, {spec: {clusterIPs: null}}, *merge]
