@@ -162,7 +162,7 @@ def scale_down(choices: Choices, draft: Draft) -> None:
     else:
         draft.add("ReplicaSet", "web", spec=spec)
         _add_scaling(draft, 1, 2, 3)
-    if choices.flag("neighbour", 3):
+    if choices.flag("neighbour", 3) and draft.nodes:
         other = plain_pod_spec() | {"nodeName": draft.nodes[-1]["metadata"]["name"]}
         draft.add("Pod", "neighbour", spec=other)
     costs = ({"annotations": {DELETION_COST: cost}} for cost in ("-5", "5", "10"))
