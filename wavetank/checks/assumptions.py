@@ -13,6 +13,9 @@ class Assumption(Enum):
     UNREAD = "invalid or unread input changes nothing"
     NAMESPACE = "objects without a namespace are applied to default"
     TOGETHER = "their files are applied together"
+    APPLIED = "this test data or retired file is applied"
+    DEFAULT_VALUES = "Helmfile installs the chart with these values"
+    SCALED_DOWN = "the workload is scaled down while this Service remains"
     FINAL = "no tool fills in the value"
     EDITED_IN_PLACE = "the next version edits this object"
 
@@ -21,9 +24,12 @@ class Assumption(Enum):
     NO_PROVISIONER = "the cluster has no other volume or provisioner"
     NODES = "the cluster has no other suitable node"
     SEVERAL_NODES = "several nodes have the labels and devices that the pods need"
+    NOT_SINGLE_NODE = "the cluster has several nodes, although the README mentions one"
+    NO_MUTATION = "no admission policy adds what is missing"
     NO_LABELS = "nothing else labels the pods or their namespace"
     NO_GRANTS = "no other binding grants the access"
     CONTROLLER = "no other controller handles it"
+    LATEST = "the cluster runs the latest version of the operator"
     STRICT_INGRESS = "the Ingress controller accepts no targetPort"
 
     # The programs

@@ -13,12 +13,20 @@ from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.neighbourhood import AMBIENT_KINDS
 from wavetank.checks.severities import lower_if_routine
 from wavetank.inventory.counterparts import (
     find_counterpart,
     find_unlisted_file,
     is_own_part,
     namesakes_of,
+)
+from wavetank.inventory.generated_secrets import generated_secrets
+from wavetank.inventory.outside_changes import (
+    has_unread_values,
+    is_named_by_tool,
+    may_be_added_at_admission,
+    may_have_one_node,
 )
 from wavetank.inventory.suppliers import find_declaration, find_supplier, find_unread_part
 from wavetank.inventory.workloads import kind_and_key_of, split_title
@@ -46,6 +54,14 @@ RESOLVED_BY = {
     "drain-outage": ("PodDisruptionBudget",),
 }
 """By type of finding, the kinds of which one more object, of any name, can resolve it."""
+
+_RESOLVING_FIELD = {
+    **dict.fromkeys(("pods-rejected", "container-refused"), ("securityContext",)),
+    **dict.fromkeys(("hpa-metric-unavailable", "quota-rejects-pods"), ("requests",)),
+}
+"""By type of finding, the pod field through which an admission policy can resolve it."""
+
+_NEED_SECOND_NODE = ("rollout-blocked-by-volume", "pvc-shared-across-nodes")
 
 _RIVALRY = ("selector-overlap", "pdb-overlap", "hpa-overlap", "host-port-conflict")
 """The types that two alternative files of one directory would cause."""
@@ -110,6 +126,10 @@ def _with_origin(finding: ManifestFinding, manifests: Manifests) -> ManifestFind
 
 def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Assumption]:
     releases, kind = releases_of(manifests), finding.type.id
+    if finding.about in manifests.unapplied:
+        yield Assumption.APPLIED
+    if has_unread_values(manifests, finding.about):
+        yield Assumption.DEFAULT_VALUES
     if finding.missing:
         others = (*namesakes_of(manifests, finding.missing), *filter(None, (finding.meant,)))
         apart = [e for e in others if split_title(e)[1] != split_title(finding.missing)[1]]
@@ -118,12 +138,19 @@ def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Ass
             manifests.extent is Extent.PARTIAL or any(map(releases.is_undeployed, floating))
         ):
             yield Assumption.NAMESPACE
-        if not (finding.meant or is_own_part(manifests, finding.missing, finding.about)):
+        is_expected = finding.meant or is_own_part(manifests, finding.missing, finding.about)
+        if not is_expected or is_named_by_tool(manifests, finding.missing):
             yield Assumption.COMPLETE
     if any(_is_unread(manifests, each, finding) for each in RESOLVED_BY.get(kind, ())):
         yield Assumption.UNREAD
-    if kind in INTERFERENCE and _may_never_meet(finding, manifests):
+    if _may_never_meet(finding, manifests):
         yield Assumption.TOGETHER
+    remedies = (*RESOLVED_BY.get(kind, ()), *_RESOLVING_FIELD.get(kind, ()))
+    if any(may_be_added_at_admission(manifests, each) for each in remedies):
+        yield Assumption.NO_MUTATION
+    is_for_this_cluster = not releases.is_chart(finding.about)
+    if kind in _NEED_SECOND_NODE and is_for_this_cluster and may_have_one_node(manifests):
+        yield Assumption.NOT_SINGLE_NODE
     if finding.about_nodes and any(not e.status.allocatable for e in manifests.of_kind("Node")):
         yield Assumption.NODES  # such a Node only sets labels or taints
 
@@ -151,6 +178,12 @@ def _may_never_meet(finding: ManifestFinding, manifests: Manifests) -> bool:
     if finding.type.id in _ADMISSION_TYPES:
         limits = (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("LimitRange"))
         objects += (e for e in limits if e.metadata.namespace == split_title(finding.about)[1])
+    if finding.type.id not in INTERFERENCE:  # a loose file need not be meant for what is deployed
+        secrets = generated_secrets(manifests)
+        used = [each for each in objects if each.kind not in AMBIENT_KINDS]
+        used += (e.source for o in objects for e in secrets.get(kind_and_key_of(o), ()))
+        is_loose = releases.place_of(finding.about) and not releases.of(finding.about)
+        return bool(is_loose) and any(map(releases.is_deployed, used))
     involved = (finding.about, finding.subject, *finding.mentions, *objects)
     if len({releases.is_deployed(each) for each in involved if releases.place_of(each)}) > 1:
         return True

@@ -148,6 +148,9 @@ def _reapply_trials(
     """Yield a trial that reapplies the manifest while load keeps the workload scaled up."""
     wanted = workload.template_of
     scaler = scaler_of(manifests, workload)
+    is_keda = any(each.title == kind_and_key_of(scaler) for each in manifests.stand_ins)
+    if not (wanted.spec.replicas or is_keda):
+        return  # 0 replicas turn a HorizontalPodAutoscaler off
     most = min(scaler.spec.max_replicas, workload.replicas + MAX_EXTRA_REPLICAS)
     busy = loaded(wanted, scaler, most)
     if busy is None:  # its metrics are not modelled, so only minReplicas is certain

@@ -140,6 +140,7 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
         SCALE_DOWN_OUTAGE,
         "make the Service select all pods of its workload, or delete it together with its pod",
         Severity.WARNING,
+        assumes=(Assumption.SCALED_DOWN,),
     ),
     (OperationKind.PEAK, "workload_reaches_desired_ready_pods"): _Wording(
         PEAK_UNSCHEDULABLE,

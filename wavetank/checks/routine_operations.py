@@ -272,8 +272,8 @@ class _OperationRunner:
         )
         if not new or (small is not None and is_about_capacity):
             return
-        is_minor = (
-            invariant == "service_keeps_ready_pod_during_operations" and plan.kind in DISRUPTIONS
+        is_minor = invariant == "service_keeps_ready_pod_during_operations" and (
+            plan.kind in DISRUPTIONS or _stops_only_pod(owner)
         )
         is_saved = self.all_traces or not is_minor
         run, others = _shrink_run(run) if is_saved else run, small.others if small else ()
@@ -338,9 +338,8 @@ def simulate_operations(
 
     ``alone``: trials in small clusters of their own. ``parts``: the partitions to simulate instead
     of a cluster that is too large. ``builtin_only`` leaves out the user's own invariants.
-    ``jobs``: the number of processes. Without ``all_traces``, the trace of an outage after a drain
-    or a loss, which is never an error, is not shrunk and has no digests. ``kinds``: the only types
-    of operation to simulate.
+    ``jobs``: the number of processes. Without ``all_traces``, the trace of an outage that is never
+    an error is not shrunk and has no digests. ``kinds``: the only types of operation to simulate.
     """
     day = _OperationRunner(on_progress, builtin_only, jobs, all_traces, kinds)
     with time_limit(seconds) as end, hang_watchdog():
@@ -369,6 +368,13 @@ def _rollout_target(plane: ControlPlane, plan: RoutineOperation) -> Any:
     assert isinstance(action, RollOut)
     kind, key = kind_and_key(action.deployment)
     return next(owner for owner in plane.objects(kind) if key_of(owner) == key)
+
+
+def _stops_only_pod(owner: Any) -> bool:
+    """Return whether a workload has one pod, and by design stops it before it starts the next."""
+    if owner is None or getattr(owner.spec, "replicas", 0) != 1:
+        return False
+    return owner.kind != "Deployment" or bool(owner.spec.strategy.type == "Recreate")
 
 
 def _shrink_run(run: Run[Any]) -> Run[Any]:

@@ -19,6 +19,7 @@ from wavetank.checks.findings import (
 )
 from wavetank.checks.locations import object_index
 from wavetank.manifests import Manifests
+from wavetank.manifests.read import Extent
 from wavetank.manifests.resource import StandIn
 from wavetank.manifests.unmodelled_kinds import NODE_POOL
 
@@ -36,7 +37,9 @@ def restate_for_custom_kinds(
             finding = _translated(finding, manifests)
         if pools and finding.about_nodes and finding.weight in (Severity.WRONG, Severity.UNDECIDED):
             remark = f"NodePool {pools[0]} may add nodes; `wavetank whatif` simulates that"
-            finding = evolve(finding, story=(*finding.story, remark), weight=Severity.WARNING)
+            stays_open = finding.undecided and manifests.extent is Extent.PARTIAL
+            weight = finding.weight if stays_open else Severity.WARNING
+            finding = evolve(finding, story=(*finding.story, remark), weight=weight)
         yield finding
 
 

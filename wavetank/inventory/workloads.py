@@ -14,6 +14,7 @@ from attrs import evolve
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
 from wavetank.manifests import Manifests
+from wavetank.manifests.adapters.keda import SCALED_OBJECT, idles_at_zero
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.codec import decode
@@ -313,3 +314,9 @@ def split_title(title: str) -> tuple[str, str, str]:
     kind, _, key = title.partition(" ")
     namespace, _, name = key.rpartition("/")
     return kind, namespace, name
+
+
+def scales_from_zero(manifests: Manifests, scaler: Any) -> bool:
+    """Return whether the autoscaler stands for a ScaledObject that stops and starts all pods."""
+    sources = (e.resource for e in manifests.stand_ins if e.title == kind_and_key_of(scaler))
+    return any(e.qualified_kind == SCALED_OBJECT and idles_at_zero(e) for e in sources)

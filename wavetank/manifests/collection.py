@@ -61,6 +61,8 @@ class Manifests:
       the same cluster. Each is also listed in the namespace ``*``. "" stands for any object.
     - ``unseen_pods``: the workloads among those, and the invalid ones, as they are written.
     - ``unlisted``: the objects in files that the kustomization beside them omits.
+    - ``unapplied``: the titles of the objects in test data and in retired directories.
+    - ``other_texts``: by path, the repository's scripts, unrendered templates and main README.
     - ``extent``: whether anything else may be installed with them.
     """
 
@@ -81,6 +83,8 @@ class Manifests:
     elsewhere: dict[str, SourceLocation] = field(factory=dict, kw_only=True, repr=False)
     unseen_pods: tuple[Document, ...] = field(default=(), kw_only=True, repr=False)
     unlisted: tuple[Document, ...] = field(default=(), kw_only=True, repr=False)
+    unapplied: frozenset[str] = field(default=frozenset(), kw_only=True, repr=False)
+    other_texts: dict[str, str] = field(factory=dict, kw_only=True, repr=False)
     extent: Extent = field(default=Extent.WHOLE, kw_only=True)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 

@@ -17,6 +17,7 @@ from wavetank.inventory.admission import Admission
 from wavetank.inventory.workloads import (
     Workload,
     kind_and_key_of,
+    scales_from_zero,
     with_replicas_at_most,
     workloads_of,
 )
@@ -54,7 +55,7 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
         if target is not None:
             admitted = admission.review(Pod(ObjectMeta(namespace=meta.namespace), target.spec))
             yield from _check_metrics(scaler, evolve(target, spec=admitted.spec))
-        if spec.min_replicas == spec.max_replicas:
+        if spec.min_replicas == spec.max_replicas and not scales_from_zero(manifests, scaler):
             yield ManifestFinding(
                 FIXED_REPLICAS,
                 (

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -59,6 +60,9 @@ _SEVERITIES = {"error": Severity.WRONG, "warning": Severity.WARNING, "note": Sev
 
 _DEVICE_CLAIMS = ("ResourceClaim.resource.k8s.io", "ResourceClaimTemplate.resource.k8s.io")
 
+_REMOVED_FIELDS = ("].metadata.type",)
+"""The ends of the field paths that older versions of an operator accept: here, of KEDA."""
+
 WARM_UP_ROUNDS = 6
 
 
@@ -73,6 +77,7 @@ def report_adapter_problems(manifests: Manifests) -> Iterator[ManifestFinding]:
             about=resource.title,
             field_path=problem.path,
             missing=problem.missing,
+            assumes=Assumption.LATEST.unless(not problem.path.endswith(_REMOVED_FIELDS)),
         )
 
 

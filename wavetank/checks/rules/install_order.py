@@ -266,6 +266,10 @@ def _report_late(need: Need, source: Any) -> ManifestFinding:
     return evolve(finding, experiment=report_missing(need.workload, need.reference).experiment)
 
 
+_CLIENT = re.compile(r"(\S*/)?(curl|wget|nc|nslookup|pg_isready|psql|mysql\w*|redis-cli|mongosh) ")
+"""Matches the programs that certainly connect to the address in their arguments."""
+
+
 def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[ManifestFinding]:
     """Report each cycle of workloads whose init containers wait, unconditionally, for the next."""
     edges: dict[str, dict[str, Need]] = {}
@@ -280,7 +284,8 @@ def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[Manifes
         if len(serving) == 1 and not (call.address.is_lookup and needs_no_pod):
             how = f"{call.where} of {call.caller.title} waits for {call.address}, served by"
             name = kind_and_key_of(serving[0].template_of)
-            needs.append(Need(call.caller, name, how, call.field_path))
+            is_certain = waits(call.container, script) or bool(_CLIENT.match(script))
+            needs.append(Need(call.caller, name, how, call.field_path, is_certain))
     for need in needs:
         edges.setdefault(kind_and_key_of(need.workload.template_of), {})[need.name] = need
     for start in sorted(edges):
@@ -295,7 +300,8 @@ def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[Manifes
                 cycle = (*paths[name], edges[name][start])
                 story = "; ".join(f"{each.how} {each.name}" for each in cycle)
                 fix = "remove one of the waits, and let the application retry"
-                yield _report(CYCLE, cycle[0], f"no pod ever starts: {story}", fix, Severity.WRONG)
+                first = cycle[0]._replace(is_certain=all(each.is_certain for each in cycle))
+                yield _report(CYCLE, first, f"no pod ever starts: {story}", fix, Severity.WRONG)
                 break
 
 

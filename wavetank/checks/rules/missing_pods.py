@@ -29,6 +29,8 @@ from wavetank.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
+    scaler_of,
+    scales_from_zero,
     selected_workloads,
 )
 from wavetank.manifests import Manifests
@@ -65,7 +67,13 @@ def suspect_missing_pods(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield from _suspect_no_eligible_node(manifests, workload)
     for service in manifests.of_kind("Service"):
         if service.spec.ports and (serving := selected_workloads(manifests, service)):
-            yield from _suspect_unserved_service(service, serving)
+            scalers = (
+                scaler_of(manifests, each)
+                for each in serving
+                if each.scaled_by and not each.replicas
+            )
+            if not any(scales_from_zero(manifests, each) for each in scalers):
+                yield from _suspect_unserved_service(service, serving)
 
 
 def _suspect_rejected_job(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:

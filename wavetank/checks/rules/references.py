@@ -124,6 +124,7 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
             and (unless or grants(manifests, ("patch", "update"), ("pods",)))
             for each in near
         )
+        lacks_service = any(not services_of(manifests, each) for each in near)
         requests = tuple(request_service(service, port) for port in service.spec.ports)
         yield ManifestFinding(
             SELECTS_NO_PODS,
@@ -135,7 +136,7 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
             ),
             "make its selector match the labels of a pod template",
             weight,
-            assumes=Assumption.COMPLETE.unless(near or meant)
+            assumes=Assumption.COMPLETE.unless(meant or lacks_service)
             + Assumption.NO_LABELS.unless(not may_be_labelled),
             about=kind_and_key_of(service),
             field_path="spec.selector",

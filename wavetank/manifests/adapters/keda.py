@@ -69,7 +69,7 @@ def scaled_object(resource: Resource, inputs: Inputs) -> Adapted:
             f"remove the annotation {PAUSED_REPLICAS}",
             "warning",
         )
-    elif not least or resource.get("spec.idleReplicaCount") == 0:
+    elif idles_at_zero(resource):
         yield from _check_idle_services(resource, inputs)
     yield {
         "apiVersion": "autoscaling/v2",
@@ -82,6 +82,11 @@ def scaled_object(resource: Resource, inputs: Inputs) -> Adapted:
             "behavior": resource.get("spec.advanced.horizontalPodAutoscalerConfig.behavior"),
         },
     }
+
+
+def idles_at_zero(resource: Resource) -> bool:
+    """Return whether a ScaledObject removes all pods while no trigger is active."""
+    return not resource.get("spec.minReplicaCount", 0) or resource.get("spec.idleReplicaCount") == 0
 
 
 def _target_of(resource: Resource) -> tuple[str, str]:
@@ -263,6 +268,9 @@ def _check_idle_services(resource: Resource, inputs: Inputs) -> Iterator[Problem
     kind = "Rollout.argoproj.io" if kind == "Rollout" else kind
     target = inputs.get(kind, resource.namespace, name)
     labels = {} if target is None else target.get("spec.template.metadata.labels", {})
+    # A schedule is a choice, and an HTTP scaler holds requests until a pod has started.
+    types = {resource.get(f"{each}.type", "") for each in resource.items("spec.triggers")}
+    is_planned = not types.isdisjoint(("cron", "external-push"))
     for service in inputs.all("Service", resource.namespace):
         selector = service.get("spec.selector", {})
         if selector and selector.items() <= labels.items():
@@ -272,7 +280,7 @@ def _check_idle_services(resource: Resource, inputs: Inputs) -> Iterator[Problem
                 f"scales {name} to 0 replicas when idle; Service {service.name} then has no "
                 "endpoints, and a request to it starts no pod",
                 "set minReplicaCount to at least 1, and no idleReplicaCount, if clients call it",
-                "warning" if _is_exposed(service, inputs) else "note",
+                "warning" if _is_exposed(service, inputs) and not is_planned else "note",
             )
             return
 

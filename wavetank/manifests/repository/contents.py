@@ -56,6 +56,7 @@ class Release:
     - ``owner``: the Flux or Argo CD object that deploys it.
     - ``may_be_partial``: these files may be patches, examples or test data.
     - ``pinned``: the revisions of this repository that it names. The work tree stood in for them.
+    - ``is_unapplied``: it is test data or retired, and nothing deploys it.
     """
 
     name: str
@@ -69,6 +70,7 @@ class Release:
     owner: Document | None = None
     may_be_partial: bool = False
     pinned: tuple[Unread, ...] = ()
+    is_unapplied: bool = False
 
     @cached_property
     def digest(self) -> str:
@@ -118,7 +120,8 @@ class Release:
         owner = self.owner
         if owner is None or "RespectIgnoreDifferences=true" not in owner.text:
             return False
-        return any(
+        is_global = "ignoreDifferences" not in owner.text  # the list is then in argocd-cm
+        return is_global or any(
             each.get("kind") in ("*", document.get("kind"))
             and each.get("name") in ("", document.name)
             and re.search("spec.replicas|kube-controller-manager", each.text)
@@ -134,6 +137,7 @@ class Environment:
     ``created`` locates the scripts and instructions that create further objects, by kind and name.
     ``is_discovered``: it was put together from a repository, and not given by the user.
     ``unlisted`` are the objects in files that the kustomization beside them omits.
+    ``other_texts`` are its scripts, unrendered templates and main README, by path.
     """
 
     name: str
@@ -142,6 +146,7 @@ class Environment:
     created: Mapping[tuple[str, str], SourceLocation] = field(factory=dict)
     is_discovered: bool = False
     unlisted: tuple[Document, ...] = ()
+    other_texts: dict[str, str] = field(factory=dict, repr=False)
 
     @property
     def digest(self) -> str:
@@ -247,6 +252,8 @@ class Environment:
             },
             elsewhere=elsewhere,
             unlisted=self.unlisted,
+            unapplied=frozenset(title for title, e in self._owners.items() if e.is_unapplied),
+            other_texts=self.other_texts,
             unseen_pods=tuple(each for each in (*rejected, *near) if each.pod_labels),
         )
 

@@ -47,10 +47,11 @@ from wavetank.support.bundled_files import resolve_bundled
 from wavetank.support.errors import BadInput
 
 DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
-_ASIDE = re.compile(
-    r"(^|/)(examples|samples|tests|testdata|e2e|fixtures|docs?|hack|[._]?archived?|\.github"
-    r"|[._]?(obsolete|deprecated|old|unused))(/|$)"
+_UNAPPLIED = re.compile(
+    r"(^|/)(tests|testdata|e2e|fixtures|[._]templates?"
+    r"|[._]?(archived?|obsolete|deprecated|old|unused|retired|attic|graveyard))(/|$)"
 )
+_ASIDE = re.compile(rf"(^|/)(examples|samples|docs?|hack|\.github)(/|$)|{_UNAPPLIED.pattern}")
 _TEST_DATA = re.compile(
     r"(^|/)(_*test[-_]?(data|cases|files|assets|resources)|[\w-]*fixtures_*|__tests__|golden"
     r"|src/test/resources|(invalid|broken|malformed)[\w-]*)(/|$)"
@@ -95,13 +96,19 @@ def read_repository(
             survey.texts += read_texts(name)
         elif tree.is_file(path):
             survey.texts.append((name, space.text(path)))
-    created = survey.created_outside()
+    created, texts = survey.created_outside(), survey.other_texts()
     roots = survey.roots()
     found = group_roots(roots)
     is_one_release = len(roots) == 1 and not roots[0].releases[0].name.startswith("directory ")
     is_discovered = len(found) > 1 or (survey.is_project and not is_one_release)
     environments = tuple(
-        evolve(e, created=created, is_discovered=is_discovered, unlisted=tuple(survey.unlisted))
+        evolve(
+            e,
+            created=created,
+            is_discovered=is_discovered,
+            unlisted=tuple(survey.unlisted),
+            other_texts=texts,
+        )
         for e in found
     )
     return Repository(environments, tuple(dict.fromkeys(space.passed_over)))
@@ -203,6 +210,15 @@ class _Survey:
             for key in (*created_objects(text, charts), *embedded_objects(path, text))
         }
 
+    def other_texts(self) -> dict[str, str]:
+        """Return the scripts, the unrendered templates and the main README."""
+        return {
+            path: self._content(path).decode(errors="replace")
+            for path in (*self.setup_files, *self.foreign)
+            if not INSTRUCTIONS.search(path)
+            or ("readme" in path.lower() and self._is_top(os.path.dirname(path) or "."))
+        }
+
     def _includes(self, path: str) -> bool:
         is_vendor = os.path.basename(path) == "vendor" and not self._is_top(path)
         if is_vendor and any(self.space.tree.is_file(f"{path}/{e}") for e in _VENDOR_MARKERS):
@@ -239,9 +255,12 @@ class _Survey:
         is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
         return self.is_project and (is_test or self._is_in(_TEST_DATA, folder))
 
+    def _is_unapplied(self, folder: str) -> bool:
+        return self._is_test_data(folder) or (self.is_project and self._is_in(_UNAPPLIED, folder))
+
     def _finish(self, draft: Draft, path: str) -> tuple[Release]:
-        release = draft.finish()
-        return (release.as_partial() if self._is_test_data(path) else release,)
+        release = evolve(draft.finish(), is_unapplied=self._is_unapplied(path))
+        return (release.as_partial() if release.is_unapplied else release,)
 
     def _content(self, path: str) -> bytes:
         try:
@@ -459,6 +478,7 @@ class _Survey:
             )
             release = evolve(release, documents=tuple(once))  # files may repeat what they share
             release = release.as_partial() if is_aside else evolve(release, may_be_partial=is_patch)
+            release = evolve(release, is_unapplied=self._is_unapplied(folder))
             roots.append(Root(path, (release,), is_aside, project=self._project_of(folder)))
         return roots
 
