@@ -93,7 +93,7 @@ def beside(name):
         ("service-selects-wrong-pods", suspended, False, True),
         ("service-selects-no-pods", relabelled, "get", "patch"),
         ("service-selects-no-pods", served_by, "BuildConfig", "DeploymentConfig"),
-        ("init-containers-deadlock", prepared_by, "psql", "/bin/create-cert"),
+        ("init-containers-deadlock", prepared_by, "wget", "/bin/create-cert"),
         ("init-containers-deadlock", prepared_by, "wait-for", "register"),
         ("heap-exceeds-memory-limit", sharing_heap, "JVM_OPTS", "JAVA_OPTS"),
         ("rollout-blocked-by-volume", on_nodes, "worker", "zigbee"),

@@ -1,0 +1,110 @@
+"""A finding is a note if the repository suggests that the cluster differs from its manifests."""
+
+import pytest
+
+from tests.checks.small_inputs import claim, container, mounting, obj, service, workload
+from tests.manifests.repository.layouts import URL, custom, write
+from tests.manifests.repository.test_evidence import CONFIGURED, DEPLOYED, SETTINGS, reported
+from tests.manifests.repository.test_surroundings import as_files
+from wavetank.checks.runner import check
+
+AS_ROOT = workload(container(securityContext={"runAsUser": 0, "runAsNonRoot": True}))
+
+
+def simulated(*objects):
+    write(as_files({"web/a.yaml": objects}))
+    causes = check(["."], budget="1", all_traces=False).causes
+    return {each.type.id for each in causes if each.weight.label != "note"}
+
+
+def scaled_object(trigger=None, **spec):
+    spec |= {"scaleTargetRef": {"name": "web"}, "triggers": [trigger or {"type": "kafka"}]}
+    return obj("ScaledObject", "web", spec=spec) | {"apiVersion": "keda.sh/v1alpha1"}
+
+
+@pytest.mark.parametrize("folder", ["tests/web", "archive", "apps/_template"])
+def test_test_data_and_retired_files_count_only_if_deployed(folder):
+    assert not reported([SETTINGS], {f"{folder}/a.yaml": [AS_ROOT]})
+    deployer = custom("Application", f"source: {{repoURL: '{URL}', path: {folder}}}")
+    assert reported([SETTINGS], {"app.yaml": deployer}) == ["container-refused"]
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "is_reported"),
+    [
+        ("a.sh", "ensure_config_map settings", False),
+        ("a.jsonnet", "k.configMap.new('settings')", False),
+        ("a.sh", "ensure_config_map settings-old", True),
+        ("a.sh", "kubectl get configmap settings", True),
+        ("README.md", "Edit the ConfigMap settings first", True),
+    ],
+)
+def test_any_tool_that_names_an_object_may_create_it(name, text, is_reported):
+    assert bool(reported([CONFIGURED], DEPLOYED | {name: text})) == is_reported
+
+
+@pytest.mark.parametrize(("action", "found"), [("validate", ["container-refused"]), ("mutate", [])])
+def test_an_admission_policy_may_change_the_field(action, found):
+    policy = obj("ClusterPolicy", "a", spec={"rules": [{action: {"securityContext": {}}}]})
+    assert reported([AS_ROOT, policy | {"apiVersion": "kyverno.io/v1"}]) == found
+
+
+def test_a_volume_never_moves_in_a_single_node_cluster():
+    objects = [workload(pod=mounting()), claim(storageClassName="longhorn")]
+    assert reported(objects, {"README.md": "It survives a single node failure."})
+    assert not reported(objects, {"README.md": "A single-node k3s cluster."})
+
+
+def test_a_loose_file_need_not_suit_what_is_deployed():
+    variable = {"name": "A", "valueFrom": {"configMapKeyRef": {"name": "settings", "key": "a"}}}
+    user, settings = workload(container(env=[variable])), SETTINGS | {"data": {"b": ""}}
+    assert reported([settings, user], DEPLOYED) == ["missing-key"]
+    assert not reported([settings], {"drafts/a.yaml": [user]})
+
+
+def test_an_empty_service_needs_a_workload_that_lacks_one():
+    objects = [workload(), service("extra", {"app": "web", "tier": "cache"})]
+    assert reported(objects, DEPLOYED) == ["service-selects-no-pods"]
+    assert not reported([*objects, service()])
+
+
+def test_keda_scales_between_zero_and_one():
+    assert not reported([workload(), scaled_object(maxReplicaCount=1)])
+    fixed = scaled_object(minReplicaCount=1, maxReplicaCount=1)
+    assert reported([workload(), fixed]) == ["hpa-fixed-replicas"]
+
+
+@pytest.mark.parametrize(("trigger", "found"), [("kafka", ["scales-to-zero"]), ("cron", [])])
+def test_scaling_to_zero_on_a_schedule_is_a_choice(trigger, found):
+    assert (
+        reported([workload(), service(type="NodePort"), scaled_object({"type": trigger})]) == found
+    )
+
+
+def test_an_older_keda_accepts_a_removed_field():
+    trigger = {"type": "cpu", "metadata": {"type": "Utilization", "value": "60"}}
+    assert not reported([workload(), scaled_object(trigger, minReplicaCount=1)])
+    assert reported([workload(), scaled_object(trigger)]) == ["scaled-object-rejected"]
+
+
+@pytest.mark.slow
+def test_only_keda_scales_up_from_zero():
+    objects = workload(container(cpu="10m"), replicas=0), service()
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+    scaler = obj(
+        "HorizontalPodAutoscaler", "web", spec={"scaleTargetRef": target, "maxReplicas": 3}
+    )
+    assert simulated(*objects, scaler | {"apiVersion": "autoscaling/v2"}) == {
+        "service-scaled-to-zero"
+    }
+    assert simulated(*objects, scaled_object()) == {"hpa-replicas-conflict"}
+
+
+@pytest.mark.slow
+def test_helmfile_may_set_other_values(helm):
+    chart = {
+        "c/Chart.yaml": "{apiVersion: v2, name: c, version: 1.0.0}",
+        "c/templates/a.yaml": [AS_ROOT],
+    }
+    assert reported([SETTINGS], chart) == ["container-refused"]
+    assert not reported([SETTINGS], {"helmfile.yaml": "releases:\n- chart: ./c\n"})
