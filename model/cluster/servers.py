@@ -212,11 +212,17 @@ def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
 
 
 def _reconnect(cast: Cast, plane: ControlPlane, action: Reconnect) -> Moved:
-    """Move a process to another API server, dropping the handlers of its abandoned requests."""
+    """Move a process to another API server, dropping the handlers of its requests.
+
+    A request that is between two of its writes fails, as it does when the server crashes.
+    """
     plane = _close_watches(cast, plane, action.process)
     for name, number in plane.server_of(action.process).handling:
-        if name == action.process and number < 0:
+        if name == action.process:
             plane = with_handling(plane, name, number, None)
+            if number in plane.processes[name].running:
+                failed = changed(plane.processes[name], number, sent=True, answer=GONE)
+                plane = evolve(plane, processes=plane.processes.set(name, failed))
     connections = plane.connections.set(action.process, action.server)
     return Transition(evolve(plane, connections=connections))
 

@@ -155,7 +155,7 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
         result = yield from run_pod(view, with_status)
         if (
             pod is not None
-            and with_status is static
+            and (with_status is static or has_no_mirror(with_status))
             and (result is None or result.requeue_after is None)
         ):
             # Resync: no event follows if the mirror pod could not be replaced.

@@ -26,7 +26,7 @@ MIRROR = "kubernetes.io/config.mirror"
 """Mirror pod annotation that holds the static pod's UID."""
 
 NAME_TAKEN = "name taken"
-"""Its value, within one sync, if a pod of another node has the mirror pod's name."""
+"""Its value, within one sync, if another pod has the mirror pod's name."""
 
 FIRST_UID = 60_000
 """First numeric suffix of static pod UIDs, chosen so that their pod IPs are unique."""
@@ -80,11 +80,13 @@ def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
         owners = (OwnerReference(Node.kind, machine.name, node.metadata.uid, api_version="v1"),)
     metadata = evolve(pod.metadata, uid=Uid(""), owner_references=owners)
     created: Response = yield Create(evolve(pod, metadata=metadata))
+    taken = evolve(pod.metadata, annotations=metadata.annotations.set(MIRROR, NAME_TAKEN))
+    if not created.ok and mirror is not None and MIRROR not in mirror.metadata.annotations:
+        return evolve(pod, metadata=taken)  # an ordinary pod does not get the static pod's status
     if created.code == 409 and mirror is None:
         holder: Response = yield Get(Pod.kind, key)
         if holder.ok and holder.obj.spec.node_name != machine.name:
-            annotations = metadata.annotations.set(MIRROR, NAME_TAKEN)
-            return evolve(pod, metadata=evolve(pod.metadata, annotations=annotations))
+            return evolve(pod, metadata=taken)
     return pod
 
 

@@ -10,11 +10,12 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.invariants.kube.oracle.filters import NamespaceLabels, PlacedPods, find_unfit_reason
+from wavetank.invariants.kube.oracle.jobs import is_scheduled
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import is_held_by_custom_plugin
 from wavetank.invariants.kube.oracle.volumes import filter_nodes_by_volumes
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.client.view import View
@@ -94,6 +95,18 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
         return False
     schedulers = filter(is_scheduler, plane.names)
     return not any(is_held_by_custom_plugin(plane, each, pod) for each in schedulers)
+
+
+def is_new_cron_pod(plane: ControlPlane, pod: Pod) -> bool:
+    """Return whether the Job of a CronJob has created the pod in this very second.
+
+    A frequent schedule has such a pending pod again and again, however quickly each one is bound.
+    """
+    owner, meta = controller_of(pod), pod.metadata
+    if owner is None or owner.kind != "Job" or meta.creation_timestamp != plane.clock:
+        return False
+    job = plane.object("Job", f"{meta.namespace}/{owner.name}")
+    return job is not None and is_scheduled(job)
 
 
 def feasible_nodes(plane: ControlPlane, pod: Pod) -> list[str]:

@@ -28,6 +28,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
     last_delivered,
 )
 from wavetank.invariants.kube.oracle.scheduling import (
+    is_new_cron_pod,
     is_scheduler,
     must_be_scheduled,
     namespace_labels,
@@ -279,6 +280,8 @@ def scheduler_eventually_preempts_for_pending_pod(plane: ControlPlane) -> Iterat
         if not must_be_scheduled(plane, pod) or not _has_standard_filters(plane, pod):
             continue
         if spec.rest.get("volumes") or (spec.affinity and spec.affinity.pod):
+            continue
+        if is_new_cron_pod(plane, pod):
             continue
         if spec.rest.get("preemptionPolicy") == "Never":
             continue  # only an attempt to preempt clears a nomination, such as one from a user

@@ -35,6 +35,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
 from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.invariants.kube.oracle.scheduling import (
     feasible_nodes,
+    is_new_cron_pod,
     must_be_scheduled,
     namespace_labels,
 )
@@ -73,7 +74,7 @@ def scheduler_eventually_binds_pod_that_fits(plane: ControlPlane) -> Iterator[st
         if pod.spec.node_name or is_deleting(pod) or is_terminal(pod):
             continue
         fitting = feasible_nodes(plane, pod)
-        if fitting:
+        if fitting and not is_new_cron_pod(plane, pod):
             yield (
                 f"pod {key_of(pod)} is still Pending, although it fits on these nodes: "
                 f"{', '.join(fitting)}"
@@ -346,7 +347,7 @@ def pod_stays_pending_only_if_infeasible(plane: ControlPlane) -> Iterator[str]:
             continue  # the solver takes a node's name for its missing label
         problem = build_problem(nodes, [*running, pod], whole=True)
         answer = first_fit(problem)
-        if answer is not None:
+        if answer is not None and not is_new_cron_pod(plane, pod):
             (_, node), *_ = answer.assignment
             yield f"pod {key_of(pod)} is still Pending, although it fits on node {node}"
 

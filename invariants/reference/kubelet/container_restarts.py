@@ -12,6 +12,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import (
     has_started,
+    is_static,
     must_stop,
     should_start,
     started_containers,
@@ -25,6 +26,7 @@ from wavetank.invariants.reference.oracle.kubelet_syncs import (
     last_kubelet_sync,
     synced_pod_of,
 )
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
@@ -182,6 +184,9 @@ def kubelet_starts_all_due_containers(
     """A pod sync starts every container that is due, and schedules a sync for the next one."""
     for sync in completed_syncs(after, observed, look):
         if sync.sandbox is None:
+            key = key_of(sync.pod)
+            if is_static(sync.machine, key) and key in sync.process.memory.untold:
+                continue  # rejected, but the status write failed, and awaits the next resync
             yield (
                 f"{sync.process.name} synced pod {sync.pod.metadata.name}, but neither started "
                 "nor rejected it"

@@ -38,7 +38,7 @@ pod with a finalizer and the name of a mirror pod:
   nodes: [n1]
   static_pods: [Pod a: [*bound]]
   objects: [Pod a-n1: [*bound, {finalizers: [example.com/hold]}]]
-  script: settle; wait 2
+  script: settle; wait 2; crash_node n1
 
 template above its pod-level limit:
   nodes: [n1]
