@@ -69,7 +69,8 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
     for obj in _as_created(objects, config, begins):
         before = store, mint
         store, mint, response = handle(store, mint, Create(obj), begins, server.cache)
-        if response.code == 403:  # assume it predates the policy that forbids it
+        may_be_mutated = response.code == 422 and isinstance(obj, Pod)  # by a LimitRange
+        if response.code == 403 or may_be_mutated:  # assume it predates the policy
             store, mint, response = _ungoverned(*before, obj, begins, server)
         server = follow(server, store, config.watch_window)
         if not response.ok:

@@ -108,3 +108,13 @@ def test_helmfile_may_set_other_values(helm):
     }
     assert reported([SETTINGS], chart) == ["container-refused"]
     assert not reported([SETTINGS], {"helmfile.yaml": "releases:\n- chart: ./c\n"})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("cpu", "is_rejected"), [("200m", True), ("50m", False)])
+def test_a_default_limit_may_invalidate_a_bare_pod(cpu, is_rejected):
+    limits = obj(
+        "LimitRange", "a", spec={"limits": [{"type": "Container", "default": {"cpu": "100m"}}]}
+    )
+    pod = obj("Pod", "a", spec={"containers": [container(cpu=cpu)]})
+    assert ("pods-rejected" in simulated(limits, pod)) == is_rejected
