@@ -1,5 +1,7 @@
 """Where real components differ from the model, their defects raise an alarm and nothing else."""
 
+import json
+
 import pytest
 
 from tests.support.real_programs import control_plane
@@ -11,6 +13,12 @@ pytest.importorskip("h11", reason="pip install h11")
 from wavetank.real.invariants import real_checker
 from wavetank.real.releases import find_release
 from wavetank.real.trials import Trial, play, seeds_by_subject, trial_of
+
+
+def snapshot(controller, *lines):
+    data = {"settings": {"controllers": [controller]}, "snapshot": ["node name=n1", *lines]}
+    return {"manifests": json.dumps(data)}
+
 
 CORRECT = {
     "a CronJob starts no Job in a terminating namespace": (
@@ -54,6 +62,31 @@ CORRECT = {
         | {"vary.field": "OwnerReference.apiVersion=empty"},
         "settle; delete_matching 3 r",
         ("config-garbage-collector",),
+    ),
+    "an owner in an unknown version of the core group is never looked up": (
+        {"subject": "owner_graph", "vary.field": "OwnerReference.apiVersion=other"},
+        "settle; delete_matching 0 default/a",
+        ("config-garbage-collector",),
+    ),
+    "a DaemonSet whose name is too long for a revision has no status": (
+        {"subject": "daemon_set", "vary.metadata": "name of 253"},
+        "settle",
+        ("daemonset-controller",),
+    ),
+    "a CronJob with a dot in its name cannot start an Indexed Job": (
+        {"subject": "cron_job_history", "vary.metadata": "dotted name"},
+        "settle; jump 180",
+        ("cronjob-controller",),
+    ),
+    "a quota does not charge a pod whose deletion is overdue": (
+        snapshot("resourcequota-controller", "quota hard=count/pods", "ready terminating"),
+        "jump 310; jump 310",
+        ("resourcequota-controller",),
+    ),
+    "a pod without a Node has no endpoint": (
+        snapshot("endpointslice-controller", {"service port": ["ready", "ready at=gone"]}),
+        "settle",
+        ("endpointslice-controller",),
     ),
 }
 

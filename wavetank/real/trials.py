@@ -182,7 +182,8 @@ def new_trial(
         scenario=Scenario(cluster.recipe, script),
         components=tuple(dict.fromkeys((*trial.components, *others[: random.random() < 0.3]))),
         phase=random.choice((PHASE, PHASE, 0.0, 0.9)),
-        in_bursts=random.random() < 0.4,
+        # In a burst, a scheduler may rightly decide before it has read the other's binding.
+        in_bursts=random.random() < 0.4 and len(cluster.config.schedulers) < 2,
     )
 
 

@@ -48,8 +48,11 @@ def history_limit_of(cron: CronJob, type: str) -> int:
     return spec.successful_jobs_history_limit if is_success else spec.failed_jobs_history_limit
 
 
-def _may_refuse_jobs(plane: ControlPlane, namespace: str) -> bool:
-    """Return whether the namespace is terminating, or has a quota on Jobs."""
+def _may_refuse_jobs(plane: ControlPlane, cron: CronJob) -> bool:
+    """Return whether its Jobs are invalid, or its namespace is terminating or limits Jobs."""
+    if "." in cron.metadata.name and cron.spec.job_template.spec.completion_mode == "Indexed":
+        return True  # the name is a part of each pod's hostname
+    namespace = cron.metadata.namespace
     terminating = (each.metadata.name for each in plane.objects("Namespace") if is_deleting(each))
     return namespace in terminating or has_quota_on(plane, namespace, "count/jobs.batch")
 
@@ -71,7 +74,7 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
     for cron in plane.objects(CronJob.kind):
         spec, interval = cron.spec, fixed_interval(cron.spec.schedule)
         is_blocked = spec.concurrency_policy == "Forbid" and cron.status.active
-        is_blocked = is_blocked or _may_refuse_jobs(plane, cron.metadata.namespace)
+        is_blocked = is_blocked or _may_refuse_jobs(plane, cron)
         if interval is None or spec.suspend or is_blocked or is_deleting(cron):
             continue
         deadline = spec.starting_deadline_seconds
@@ -124,7 +127,7 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
                     f"limit of {history_limit_of(cron, type)}"
                 )
         is_blocked = spec.concurrency_policy == "Forbid" and status.active
-        is_blocked = is_blocked or _may_refuse_jobs(plane, cron.metadata.namespace)
+        is_blocked = is_blocked or _may_refuse_jobs(plane, cron)
         deadline = spec.starting_deadline_seconds
         if spec.suspend or is_blocked or (deadline is not None and deadline < MAX_START_DELAY):
             continue

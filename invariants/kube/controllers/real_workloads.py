@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wak
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
     JOB_CONTROLLER,
+    LONGEST_DAEMON_SET_NAME,
     STATEFUL_SET_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
@@ -84,6 +85,8 @@ def daemonset_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Itera
     A node that is deleted or excluded starts no sync, and so can leave the counts stale.
     """
     for owner, pods in _synced(plane, DAEMON_SET_CONTROLLER, asleep):
+        if len(owner.metadata.name) > LONGEST_DAEMON_SET_NAME:
+            continue  # each sync ends when its ControllerRevision is rejected
         counts = expected_counts(owner, plane.objects(Node.kind), pods, plane.clock)
         if may_have_missed_node_update(plane, owner):
             counts = {"observed_generation": owner.metadata.generation}

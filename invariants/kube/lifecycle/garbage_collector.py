@@ -222,6 +222,8 @@ def _can_be_looked_up(
     """
     if is_out_of_scope(obj, owner):
         return False
+    if "/" not in owner.api_version and owner.api_version not in ("", "v1"):
+        return False  # the core group has no other version
     if EVERYTHING not in watched:
         return is_watched(owner, watched)
     if is_custom(owner):

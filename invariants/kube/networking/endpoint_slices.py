@@ -114,7 +114,17 @@ def _find_outdated(plane: ControlPlane, services: Iterable[Service]) -> Iterator
             continue
         owned = [s for s in slices if is_controlled_by(s, service) and is_managed_for(s, service)]
         listing = [each for each in owned if each.endpoints] or owned[:1]
-        yield from find_membership_errors(service, listing, pods)
+        yield from find_membership_errors(service, listing, _expected(plane, service, listing))
+
+
+def _expected(plane: ControlPlane, service: Service, slices: list[EndpointSlice]) -> Sequence[Pod]:
+    """Return the pods, but not those that the real controller has skipped for lack of a Node."""
+    pods = plane.objects(Pod.kind)
+    is_real = ENDPOINT_SLICE_CONTROLLER in plane.config.real_components
+    if not is_real or service.spec.publish_not_ready_addresses:
+        return pods
+    listed = {endpoint.node_name for each in slices for endpoint in each.endpoints}
+    return [e for e in pods if e.spec.node_name in listed or plane.object("Node", e.spec.node_name)]
 
 
 def find_membership_errors(

@@ -6,7 +6,10 @@ Source: Kubernetes documentation (Resource Quotas).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
+
+from attrs import evolve
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
@@ -202,5 +205,15 @@ def quota_status_converges_to_actual_usage(plane: ControlPlane) -> Iterator[str]
     (``endpoints/handlers/create.go``). A controller that keeps retrying such a create therefore
     inflates the usage again after each recalculation. That quota is exempt.
     """
+    charged = partial(_as_charged, plane)
     for quota in plane.objects(ResourceQuota.kind):
-        yield from (about(key_of(quota), why) for why in find_status_errors(quota, plane.objects))
+        yield from (about(key_of(quota), why) for why in find_status_errors(quota, charged))
+
+
+def _as_charged(plane: ControlPlane, kind: str) -> Iterator[Any]:
+    """Yield the objects. The real controller takes an overdue pod for ended (``QuotaV1Pod``)."""
+    expires = kind == Pod.kind and QUOTA_CONTROLLER in plane.config.real_components
+    for obj in plane.objects(kind):
+        due, grace = obj.metadata.deletion_timestamp, obj.metadata.deletion_grace_period_seconds
+        is_overdue = expires and due is not None and plane.clock >= due + (grace or 0)
+        yield evolve(obj, status=evolve(obj.status, phase="Failed")) if is_overdue else obj
