@@ -25,6 +25,7 @@ class Assumption(Enum):
     NODES = "the cluster has no other suitable node"
     SEVERAL_NODES = "several nodes have the labels and devices that the pods need"
     NOT_SINGLE_NODE = "the cluster has several nodes, although the README mentions one"
+    PLACEMENT = "these workloads share a node, as they did on the generated ones"
     NO_MUTATION = "no admission policy adds what is missing"
     NO_LABELS = "nothing else labels the pods or their namespace"
     NO_GRANTS = "no other binding grants the access"

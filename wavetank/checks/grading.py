@@ -13,6 +13,7 @@ from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.locations import object_index
 from wavetank.checks.neighbourhood import AMBIENT_KINDS
 from wavetank.checks.severities import lower_if_routine
 from wavetank.inventory.counterparts import (
@@ -29,7 +30,7 @@ from wavetank.inventory.outside_changes import (
     may_have_one_node,
 )
 from wavetank.inventory.suppliers import find_declaration, find_supplier, find_unread_part
-from wavetank.inventory.workloads import kind_and_key_of, split_title
+from wavetank.inventory.workloads import kind_and_key_of, selected_workloads, split_title
 from wavetank.manifests import Manifests
 from wavetank.manifests.read import Extent
 from wavetank.manifests.releases import releases_of
@@ -126,7 +127,8 @@ def _with_origin(finding: ManifestFinding, manifests: Manifests) -> ManifestFind
 
 def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Assumption]:
     releases, kind = releases_of(manifests), finding.type.id
-    if finding.about in manifests.unapplied:
+    sources = (each.resource.title for each in manifests.stand_ins if each.title == finding.about)
+    if next(sources, finding.about) in manifests.unapplied:
         yield Assumption.APPLIED
     if has_unread_values(manifests, finding.about):
         yield Assumption.DEFAULT_VALUES
@@ -151,8 +153,18 @@ def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Ass
     is_for_this_cluster = not releases.is_chart(finding.about)
     if kind in _NEED_SECOND_NODE and is_for_this_cluster and may_have_one_node(manifests):
         yield Assumption.NOT_SINGLE_NODE
+    if kind in ("drain-outage", "node-loss-outage") and _is_by_chance(finding, manifests):
+        yield Assumption.PLACEMENT
     if finding.about_nodes and any(not e.status.allocatable for e in manifests.of_kind("Node")):
         yield Assumption.NODES  # such a Node only sets labels or taints
+
+
+def _is_by_chance(finding: ManifestFinding, manifests: Manifests) -> bool:
+    """Return whether a Service's pods are of several workloads that met on a generated node."""
+    service = object_index(manifests).named(finding.about)
+    if service is None or service.kind != "Service" or manifests.of_kind("Node"):
+        return False
+    return sum("Job" not in each.kind for each in selected_workloads(manifests, service)) > 1
 
 
 def _is_unread(manifests: Manifests, kind: str, finding: ManifestFinding) -> bool:

@@ -3,9 +3,13 @@
 import pytest
 
 from tests.checks.small_inputs import claim, container, mounting, obj, service, workload
-from tests.manifests.repository.layouts import URL, custom, write
+from tests.checks.test_partial_input import with_metadata
+from tests.manifests.repository.layouts import URL, custom, read, write
 from tests.manifests.repository.test_evidence import CONFIGURED, DEPLOYED, SETTINGS, reported
 from tests.manifests.repository.test_surroundings import as_files
+from wavetank.checks.environments import prepare
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.grading import grade
 from wavetank.checks.runner import check
 
 AS_ROOT = workload(container(securityContext={"runAsUser": 0, "runAsNonRoot": True}))
@@ -118,3 +122,18 @@ def test_a_default_limit_may_invalidate_a_bare_pod(cpu, is_rejected):
     )
     pod = obj("Pod", "a", spec={"containers": [container(cpu=cpu)]})
     assert ("pods-rejected" in simulated(limits, pod)) == is_rejected
+
+
+def test_a_custom_resource_may_be_test_data():
+    objects = [workload(), scaled_object(minReplicaCount=1, maxReplicaCount=1)]
+    assert not reported([SETTINGS], {"tests/a.yaml": objects})
+
+
+@pytest.mark.parametrize(("app", "weight"), [("web", "note"), ("other", "warning")])
+def test_two_workloads_share_a_generated_node_by_chance(app, weight):
+    objects = [workload(replicas=2), with_metadata(workload(name=app), name="second"), service()]
+    manifests = prepare(read(as_files({"web/a.yaml": objects})).environments[0])
+    outage = ManifestFinding(
+        "drain-outage", ("",), "", Severity.WARNING, about="Service default/web"
+    )
+    assert grade(outage, manifests).weight.label == weight
