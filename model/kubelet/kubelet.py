@@ -35,7 +35,13 @@ from wavetank.model.kubelet.references import SYNC_SECONDS, follows, read_again
 from wavetank.model.kubelet.reporting import report, with_gates
 from wavetank.model.kubelet.resize import RETRY_SECONDS, after_resize
 from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
-from wavetank.model.kubelet.static_pods import has_no_mirror, mirrored, static_pod_of, told
+from wavetank.model.kubelet.static_pods import (
+    awaits_mirror,
+    has_no_mirror,
+    mirrored,
+    static_pod_of,
+    told,
+)
 from wavetank.model.kubelet.status import (
     EVICTED,
     failed,
@@ -268,7 +274,7 @@ def report_rejected(pod: Pod) -> Program[Ask, Any, None]:
     """
     key = key_of(pod)
     response: Response = Response() if has_no_mirror(pod) else (yield UpdateStatus(told(pod)))
-    if response.ok:
+    if response.ok and not awaits_mirror(pod):
         yield Note(Sandbox(key, pod.metadata.uid, state="stopped", evicted=pod.status.reason))
     else:
         memory: Memory = yield Recall()

@@ -28,6 +28,9 @@ MIRROR = "kubernetes.io/config.mirror"
 NAME_TAKEN = "name taken"
 """Its value, within one sync, if another pod has the mirror pod's name."""
 
+NOT_FOUND = "not found"
+"""Its value, within one sync, if the mirror pod could be neither created nor read."""
+
 FIRST_UID = 60_000
 """First numeric suffix of static pod UIDs, chosen so that their pod IPs are unique."""
 
@@ -80,13 +83,12 @@ def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
         owners = (OwnerReference(Node.kind, machine.name, node.metadata.uid, api_version="v1"),)
     metadata = evolve(pod.metadata, uid=Uid(""), owner_references=owners)
     created: Response = yield Create(evolve(pod, metadata=metadata))
-    taken = evolve(pod.metadata, annotations=metadata.annotations.set(MIRROR, NAME_TAKEN))
-    if not created.ok and mirror is not None and MIRROR not in mirror.metadata.annotations:
-        return evolve(pod, metadata=taken)  # an ordinary pod does not get the static pod's status
-    if created.code == 409 and mirror is None:
+    if not created.ok:  # only its own mirror gets a static pod's status (``syncBatch``)
         holder: Response = yield Get(Pod.kind, key)
-        if holder.ok and holder.obj.spec.node_name != machine.name:
-            return evolve(pod, metadata=taken)
+        is_mirror = holder.ok and MIRROR in holder.obj.metadata.annotations
+        if not is_mirror or holder.obj.spec.node_name != machine.name:
+            annotations = metadata.annotations.set(MIRROR, NAME_TAKEN if holder.ok else NOT_FOUND)
+            return evolve(pod, metadata=evolve(pod.metadata, annotations=annotations))
     return pod
 
 
@@ -101,8 +103,13 @@ def _without_edits(mirror: PodSpec, static: PodSpec) -> PodSpec:
 
 
 def has_no_mirror(pod: Pod) -> bool:
-    """Return whether the pod is static and cannot have a mirror, so its status is not written."""
-    return pod.metadata.annotations.get(MIRROR) == NAME_TAKEN
+    """Return whether the pod is static and has no known mirror, so its status is not written."""
+    return pod.metadata.annotations.get(MIRROR) in (NAME_TAKEN, NOT_FOUND)
+
+
+def awaits_mirror(pod: Pod) -> bool:
+    """Return whether the pod is static, and a retry may yet create or find its mirror."""
+    return pod.metadata.annotations.get(MIRROR) == NOT_FOUND
 
 
 def told(pod: Pod) -> Pod:
