@@ -25,6 +25,7 @@ from wavetank.invariants.kube.oracle.state import (
     was_fault_injected,
 )
 from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -62,12 +63,22 @@ def _restarts_containers(plane: ControlPlane, sandbox: Sandbox) -> bool:
     return bool(pod and pod.metadata.uid == sandbox.uid and pod.spec.restart_policy != "Never")
 
 
+@trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
+def mirror_pod_was_removed(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+    """Another client has removed a mirror pod, whose status the model writes without its UID."""
+    if seen.verb != "deleted" or MIRROR_ANNOTATION not in seen.obj.metadata.annotations:
+        return False
+    kubelet = KUBELET_PREFIX + seen.obj.spec.node_name
+    return seen.by != kubelet and [(kubelet, seen.key)]
+
+
 @transition(
     "kube",
     source=f"{POD_LIFECYCLE}, pod lifetime",
     sees=(ApiEvent,),
     of=(Pod.kind,),
     only=Only(writers=(KUBELET_PREFIX,), where=is_status_write),
+    unless=mirror_pod_was_removed,
 )
 def kubelet_writes_status_only_of_its_own_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
@@ -77,7 +88,8 @@ def kubelet_writes_status_only_of_its_own_pods(
         node, kubelet = seen.obj.spec.node_name, seen.by.removesuffix(GIVEN_UP)
         if kubelet != KUBELET_PREFIX + node and not _restore_undid_binding(before, kubelet, seen):
             where = f"is bound to node {node}" if node else "has no node"
-            yield f"{seen.sentence()}, although that pod ({seen.uid}) {where}"
+            message = f"{seen.sentence()}, although that pod ({seen.uid}) {where}"
+            yield about((kubelet, seen.key), message)
 
 
 def _restore_undid_binding(plane: ControlPlane, kubelet: str, seen: ApiEvent) -> bool:
