@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.kube.storage.attachments import attached_volumes
 from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.carried import within
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
@@ -97,7 +98,7 @@ _PLAIN_IMAGE = re.compile(
 
 def breaks_non_root_policy(pod: Pod, container: Container) -> bool:
     """Return whether the container must not run as root, and has the user 0."""
-    own, inherited = (each.rest.get("securityContext") or {} for each in (container, pod.spec))
+    own, inherited = (within(each.rest, "securityContext") for each in (container, pod.spec))
     user, non_root = (own.get(key, inherited.get(key)) for key in ("runAsUser", "runAsNonRoot"))
     return bool(non_root) and user == 0
 

@@ -96,4 +96,4 @@ def test_the_invariant_detects_a_wrong_reason():
         cluster = Cluster()
         cluster.create("a", "500m")
         cluster.resize("a", "3")
-        assert "expected Infeasible" in str(cluster.violations)
+        assert "its resize is 'Deferred', not Infeasible" in cluster.violations[0][0]
