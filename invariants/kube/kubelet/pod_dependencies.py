@@ -17,12 +17,12 @@ from wavetank.invariants.kube.oracle.config_references import (
     volumes_of,
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.pod_health import is_refused_as_root
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.kube.storage.attachments import attached_volumes
 from wavetank.invariants.triggers import Fired, about, trigger
-from wavetank.model.api.carried import within
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
@@ -69,7 +69,7 @@ def has_dependencies(
     return (
         all(each.image not in plane.config.missing_images for each in containers)
         and all(_PLAIN_IMAGE.fullmatch(each.image) for each in containers)
-        and not any(breaks_non_root_policy(pod, each) for each in containers)
+        and not any(is_refused_as_root(pod.spec, each) for each in containers)
         and (is_mounted or has_volume_sources(plane, namespace, pod.spec))
         and (is_mounted or _has_attached_volumes(plane, pod))
         and has_env_sources(plane, namespace, *containers)
@@ -94,13 +94,6 @@ _PLAIN_IMAGE = re.compile(
     r"(:[_a-zA-Z0-9][-._a-zA-Z0-9]{0,127})?(@sha256:[a-f0-9]{64})?"
 )
 """Image references that are certainly well-formed."""
-
-
-def breaks_non_root_policy(pod: Pod, container: Container) -> bool:
-    """Return whether the container must not run as root, and has the user 0."""
-    own, inherited = (within(each.rest, "securityContext") for each in (container, pod.spec))
-    user, non_root = (own.get(key, inherited.get(key)) for key in ("runAsUser", "runAsNonRoot"))
-    return bool(non_root) and user == 0
 
 
 def _pods_with_mounts(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]:

@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
+from wavetank.model.api.carried import within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
@@ -93,7 +94,7 @@ def can_create_containers(plane: ControlPlane, spec: PodSpec, namespace: str) ->
 
 def is_refused_as_root(spec: PodSpec, container: Container) -> bool:
     """Return whether the container is to run as root, and must not."""
-    context = {**spec.rest.get("securityContext", {}), **container.rest.get("securityContext", {})}
+    context = {**within(spec.rest, "securityContext"), **within(container.rest, "securityContext")}
     return bool(context.get("runAsNonRoot")) and context.get("runAsUser") == 0
 
 

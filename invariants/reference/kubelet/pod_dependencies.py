@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.kubelet.pod_dependencies import (
-    breaks_non_root_policy,
     find_stale_mounts,
     has_dependencies,
     is_running_normally,
@@ -28,6 +27,7 @@ from wavetank.invariants.kube.oracle.containers import (
     started_containers,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
+from wavetank.invariants.kube.oracle.pod_health import is_refused_as_root
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.state import is_not_a_success, machines
 from wavetank.invariants.kube.oracle.volumes import claim_keys
@@ -69,7 +69,7 @@ def container_starts_only_with_image_config_and_volumes(
         name = f"container {run.name} of pod {sandbox.key}"
         if container.image in after.config.missing_images:
             yield f"{name} was started, although its image {container.image} does not exist"
-        if breaks_non_root_policy(pod, container):
+        if is_refused_as_root(pod.spec, container):
             yield f"{name} was started as root, although it has runAsNonRoot"
         namespace = pod.metadata.namespace
         from_volumes, from_env = volume_references(pod.spec), env_references(container)
