@@ -21,7 +21,7 @@ The number in an ID is that of the upstream fix. \
 
 ## Bugs from release notes
 
-The search was developed without knowledge of these.
+These are from Kubernetes 1.28, 1.31 and 1.34. The search was developed without knowledge of them.
 """
 
 CATALOGUED = """\

@@ -1,4 +1,4 @@
-"""Each bug of the release notes benchmark can be injected, and does harm."""
+"""Each bug that was sampled from release notes can be injected, and does harm."""
 
 import csv
 from importlib import import_module
@@ -9,19 +9,21 @@ from benchmarks.release_notes.score import bugs_in, load_bug
 from tests.paths import ROOT
 from wavetank.defects.bank import put_back
 
-FOLDER = ROOT / "benchmarks" / "release_notes"
-BUGS = bugs_in(FOLDER / "bugs")
+SETS = ("benchmarks/release_notes", "benchmarks/release_notes/development")
+BUGS = {folder: bugs_in(ROOT / folder / "bugs") for folder in SETS}
 
 
-def test_every_expressible_bug_of_the_sample_is_written():
-    rows = csv.DictReader((FOLDER / "sample.csv").read_text().splitlines())
-    assert {f"U{row['pull']}" for row in rows if row["verdict"] == "expressible"} == set(BUGS)
+@pytest.mark.parametrize("folder", SETS)
+def test_every_expressible_bug_of_the_sample_is_written(folder):
+    rows = csv.DictReader((ROOT / folder / "sample.csv").read_text().splitlines())
+    expressible = {f"U{row['pull']}" for row in rows if row["verdict"] == "expressible"}
+    assert expressible == set(BUGS[folder])
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", BUGS)
-def test_a_witness_shows_harm_only_with_its_bug(name):
-    witness = import_module(f"benchmarks.release_notes.witnesses.{name.lower()}")
+@pytest.mark.parametrize(("folder", "name"), [(each, name) for each in SETS for name in BUGS[each]])
+def test_a_witness_shows_harm_only_with_its_bug(folder, name):
+    witness = import_module(f"{folder.replace('/', '.')}.witnesses.{name.lower()}")
     assert witness.harm() is None
-    with put_back(load_bug(BUGS[name])):
+    with put_back(load_bug(BUGS[folder][name])):
         assert witness.harm()
