@@ -29,7 +29,7 @@ examples:
   wavetank confirm traces/*.json --real kubernetes-1.34.3 --with test_shop.py
 
 verdicts:
-  confirmed         the real components violate the invariant, but not without the trace's trigger
+  confirmed         the real components violate the invariant, but not in an undisturbed control run
   same outcome      they behave as the model does, but no invariant and control run can confirm it
   not reproduced    no schedule showed it; that does not refute the trace
   cannot be judged  the reason says why

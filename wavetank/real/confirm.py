@@ -1,7 +1,7 @@
 """Re-enacts a counterexample with real components, and says whether they show it too.
 
-Only an invariant on public state confirms, and only if a control run without the trace's trigger
-does not violate it. The trigger is found on the model: it is the trace's faults and lags or, if the
+Only an invariant on public state confirms, and only if an undisturbed control run does not violate
+it. The disturbance to omit is found on the model: it is the trace's faults and lags or, if the
 violation needs none, its user operations.
 """
 
@@ -204,7 +204,7 @@ class _Judge:
         if claim.invariant is None and (
             control is None or (claim.bug and self._shows(self._run(plain, is_real=False)))
         ):
-            cause = "its trigger" if control is None else "the injected bug"
+            cause = "its disturbance" if control is None else "the injected bug"
             raise CannotJudge(
                 f"{claim.trace.invariant} cannot judge a real program, the trace violates no "
                 f"guarantee, and {cause} makes no difference to the final state"
