@@ -24,7 +24,7 @@ class Assumption(Enum):
     NO_PROVISIONER = "the cluster has no other volume or provisioner"
     NODES = "the cluster has no other suitable node"
     SEVERAL_NODES = "several nodes have the labels and devices that the pods need"
-    NOT_SINGLE_NODE = "the cluster has several nodes, although the README mentions one"
+    NOT_SINGLE_NODE = "pods can run on a second node, although the README mentions only one worker"
     PLACEMENT = "these workloads share a node, as they did on the generated ones"
     NO_MUTATION = "no admission policy adds what is missing"
     NO_LABELS = "nothing else labels the pods or their namespace"

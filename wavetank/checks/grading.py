@@ -27,7 +27,6 @@ from wavetank.inventory.outside_changes import (
     has_unread_values,
     is_named_by_tool,
     may_be_added_at_admission,
-    may_have_one_node,
 )
 from wavetank.inventory.suppliers import find_declaration, find_supplier, find_unread_part
 from wavetank.inventory.workloads import kind_and_key_of, selected_workloads, split_title
@@ -61,8 +60,6 @@ _RESOLVING_FIELD = {
     **dict.fromkeys(("hpa-metric-unavailable", "quota-rejects-pods"), ("requests",)),
 }
 """By type of finding, the pod field through which an admission policy can resolve it."""
-
-_NEED_SECOND_NODE = ("rollout-blocked-by-volume", "pvc-shared-across-nodes")
 
 _RIVALRY = ("selector-overlap", "pdb-overlap", "hpa-overlap", "host-port-conflict")
 """The types that two alternative files of one directory would cause."""
@@ -150,9 +147,6 @@ def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Ass
     remedies = (*RESOLVED_BY.get(kind, ()), *_RESOLVING_FIELD.get(kind, ()))
     if any(may_be_added_at_admission(manifests, each) for each in remedies):
         yield Assumption.NO_MUTATION
-    is_for_this_cluster = not releases.is_chart(finding.about)
-    if kind in _NEED_SECOND_NODE and is_for_this_cluster and may_have_one_node(manifests):
-        yield Assumption.NOT_SINGLE_NODE
     if kind in ("drain-outage", "node-loss-outage") and _is_by_chance(finding, manifests):
         yield Assumption.PLACEMENT
     if finding.about_nodes and any(not e.status.allocatable for e in manifests.of_kind("Node")):

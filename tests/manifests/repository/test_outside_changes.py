@@ -10,6 +10,7 @@ from tests.manifests.repository.test_surroundings import as_files
 from wavetank.checks.environments import prepare
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.grading import grade
+from wavetank.checks.rules.claims import check_claims
 from wavetank.checks.runner import check
 
 AS_ROOT = workload(container(securityContext={"runAsUser": 0, "runAsNonRoot": True}))
@@ -57,6 +58,39 @@ def test_a_volume_never_moves_in_a_single_node_cluster():
     objects = [workload(pod=mounting()), claim(storageClassName="longhorn")]
     assert reported(objects, {"README.md": "It survives a single node failure."})
     assert not reported(objects, {"README.md": "A single-node k3s cluster."})
+
+
+NODE_TABLE = "| Host | Role |\n| - | - |\n| a | Control Plane |\n| b | Worker |\n"
+
+
+@pytest.mark.parametrize(
+    ("readme", "is_reported"),
+    [
+        (NODE_TABLE, False),
+        (NODE_TABLE.replace("\n", "\r\n"), False),
+        ("One control plane and one worker node.", False),
+        (NODE_TABLE + "| c | GPU worker |", True),
+        (NODE_TABLE + "\nThe control plane is schedulable.", True),
+        (NODE_TABLE.replace("| b", "| b1-3"), True),
+        ("| Role | Count |\n| master | 1 |\n| worker | 3 |", True),
+        ("A control plane and 3 workers. Drain one worker node at a time.", True),
+        ("The control plane has one worker thread.", True),
+    ],
+)
+def test_a_volume_never_moves_with_one_worker(readme, is_reported):
+    objects = [workload(pod=mounting()), claim(storageClassName="longhorn")]
+    assert bool(reported(objects, {"README.md": readme})) == is_reported
+
+
+@pytest.mark.parametrize("mode", ["ReadWriteOnce", "ReadWriteOncePod"])
+def test_only_a_volume_that_pods_can_share_needs_a_second_node(mode):
+    objects = [workload(pod=mounting()), claim(storageClassName="longhorn")]
+    objects[1]["spec"]["accessModes"] = [mode]
+    assert reported(objects)
+    manifests = (prepare(each) for each in read({}).environments)
+    (finding,) = (found for each in manifests for found in check_claims(each))
+    assert ("second schedulable node" in finding.story[-1]) == (mode == "ReadWriteOnce")
+    assert bool(reported(objects, {"README.md": NODE_TABLE})) == (mode == "ReadWriteOncePod")
 
 
 def test_a_loose_file_need_not_suit_what_is_deployed():

@@ -22,6 +22,7 @@ from wavetank.invariants.statements import (
 )
 from wavetank.inventory.attachments import is_storage_known, needs_attachment
 from wavetank.inventory.nodes import named_hosts
+from wavetank.inventory.outside_changes import may_have_one_node
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
     Workload,
@@ -169,8 +170,9 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         is_pinned = spec.node_name or len(named_hosts(node_terms_of(spec) or ())) == 1
         if is_pinned or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
             continue  # its pods share a node
+        is_chart, caveats = releases_of(manifests).is_chart(workload.template_of), []
         assumes = Assumption.ATTACHED.unless(
-            releases_of(manifests).is_chart(workload.template_of)  # some of its users' classes do
+            is_chart  # some of its users' classes do
             or any(_is_exclusive(each) or is_storage_known(manifests, each) for each in claims)
         )
         if not any(map(_is_exclusive, claims)):
@@ -179,8 +181,13 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             assumes += Assumption.SEVERAL_NODES.unless(
                 manifests.of_kind("Node") or not _needs_hardware(workload)
             )
+            if not is_chart and may_have_one_node(manifests):
+                assumes = (Assumption.NOT_SINGLE_NODE, *assumes)
+            elif manifests.extent is Extent.PARTIAL and not manifests.of_kind("Node"):
+                caveats.append("this needs a second schedulable node; the input lists no Nodes")
         if workload.replicas > 1:
-            yield evolve(_report_shared_claim(workload, claims), assumes=assumes)
+            shared = _report_shared_claim(workload, claims)
+            yield evolve(shared, story=(*shared.story, *caveats), assumes=assumes)
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
@@ -195,6 +202,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                     f"{format_count(workload.replicas, 'replica')} keeps the old pod until the "
                     "new one is ready",
                     "the first install works; a later rollout stalls if it picks another node",
+                    *caveats,
                 ),
                 "use strategy Recreate and accept a short outage, or use a ReadWriteMany volume",
                 Severity.WRONG if _must_move(manifests, workload, claims) else Severity.WARNING,
