@@ -226,6 +226,19 @@ def test_a_chart_that_stops_rendering_fails_and_deletes_nothing(judge):
 
 @needs_helm
 @pytest.mark.slow
+@pytest.mark.parametrize("image", ["web:1", "{{ include `db.image` . }}"])
+def test_only_a_chart_that_was_rendered_renders_as_before(judge, image):
+    needs = [{"name": "db", "version": "1.0.0", "repository": "https://example.com"}]
+    marker = {"apiVersion": "v2", "name": "a", "version": "1.0.0", "dependencies": needs}
+    old = chart("a", idle(image=image)) | {"k8s/a/Chart.yaml": [marker]}
+    new = {"k8s/a/templates/pdb.yaml": "{{ if .Values.pdb }}kind: Wrong{{ end }}"}
+    change = judge(old, new, "--skip-remote")[2]
+    assert change["without_effect"] == ([*new] if image == "web:1" else [])
+    assert change["excluded"]
+
+
+@needs_helm
+@pytest.mark.slow
 def test_a_template_that_the_values_turn_off_is_named(run):
     commit(chart("a", idle()))
     put({"k8s/a/templates/pdb.yaml": "{{ if .Values.pdb }}kind: Wrong{{ end }}"})

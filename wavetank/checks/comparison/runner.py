@@ -89,8 +89,7 @@ class _Comparison:
         gone = (e for e in only_in_base(self.versions.pairs) if not self.versions.is_deferred(e))
         scope = evolve(scope, uncompared=tuple(e.title for e in gone if e.title not in stated))
         if not scope.unread:
-            has_effect = bool(scope.releases or scope.excluded or scope.uncompared)
-            scope = evolve(scope, without_effect=tuple(self._without_effect(has_effect)))
+            scope = evolve(scope, without_effect=tuple(self._without_effect(scope)))
         merged = merge_results(results) if results else options.empty_result()
         return evolve(
             merged,
@@ -103,11 +102,21 @@ class _Comparison:
             change=scope,
         )
 
-    def _without_effect(self, has_effect: bool) -> Iterator[str]:
+    def _without_effect(self, scope: ChangeScope) -> Iterator[str]:
         """Yield the changed files that alter no object, such as a template that values turn off.
 
-        Values and helpers can alter any object, so they are listed only if none changes.
+        Values and helpers can alter any object, so they are listed only if none changes. If part of
+        the change is unread, a chart counts as rendered only if both versions yield an object.
         """
+        is_partial = bool(scope.excluded or scope.uncompared)
+        has_effect = is_partial or bool(scope.releases)
+        kept = {
+            each.place.file
+            for pair in self.versions.pairs
+            for name, each in pair.after.items()
+            if is_partial and name in pair.before
+        }
+        rendered = {folder for file in kept for folder in Path(os.path.realpath(file)).parents}
         sources, altered = set[str](), set[str]()
         for pair in self.versions.pairs:
             for name, each in (*pair.before.items(), *pair.after.items()):
@@ -118,6 +127,8 @@ class _Comparison:
         for path in map(Path, sorted(self.revision.files.keys() - altered)):
             is_input = path.suffix in (*SUFFIXES, ".tpl") and any(map(path.is_relative_to, tops))
             charts = [each for each in path.parents if is_input and (each / "Chart.yaml").exists()]
+            if is_partial and charts and charts[0] / "templates" not in rendered:
+                continue
             is_template = charts and charts[0] / "templates" in path.parents and path.name[0] != "_"
             is_source = str(path) in sources or (is_input and path.name in FILE_NAMES)
             if is_template or (not has_effect and (charts or is_source)):
