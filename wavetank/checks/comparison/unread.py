@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
@@ -116,10 +117,17 @@ def damaged_files(pairs: Sequence[Pair], new: Repository, revision: Revision) ->
 
 
 def moved_revisions(pair: Pair) -> Iterator[Unread]:
-    """Yield the releases that the change points at another revision of this repository."""
-    before = {each.name: {pin.digest for pin in each.pinned} for each in pair.old.releases}
-    for release in (each for each in pair.new.releases if pair.is_upgrade and each.name in before):
-        yield from (pin for pin in release.pinned if pin.digest not in before[release.name])
+    """Yield the releases that the change points at another revision of this repository.
+
+    Several releases can have one name, each with its own revision.
+    """
+    old, new = (
+        Counter(key for e in side.releases for key in {(e.name, pin.digest) for pin in e.pinned})
+        for side in (pair.old, pair.new)
+    )
+    moved, names = new - old, {each.name for each in pair.old.releases}
+    for release in (each for each in pair.new.releases if pair.is_upgrade and each.name in names):
+        yield from (pin for pin in release.pinned if (release.name, pin.digest) in moved)
 
 
 def without_history(paths: Sequence[str], new: Repository, revision: Revision) -> Iterator[Unread]:
