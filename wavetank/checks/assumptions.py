@@ -24,7 +24,7 @@ class Assumption(Enum):
     NO_PROVISIONER = "the cluster has no other volume or provisioner"
     NODES = "the cluster has no other suitable node"
     SEVERAL_NODES = "several nodes have the labels and devices that the pods need"
-    NOT_SINGLE_NODE = "pods can run on a second node, although the README mentions only one worker"
+    NOT_SINGLE_NODE = "pods can run on a second node, although the README suggests only one worker"
     PLACEMENT = "these workloads share a node, as they did on the generated ones"
     NO_MUTATION = "no admission policy adds what is missing"
     NO_LABELS = "nothing else labels the pods or their namespace"
@@ -43,3 +43,20 @@ class Assumption(Enum):
     def unless(self, is_evident: object) -> tuple[Assumption, ...]:
         """Return the ``assumes`` of a finding that needs this one only for lack of evidence."""
         return () if is_evident else (self,)
+
+
+ABOUT_CLUSTER = {
+    Assumption.ATTACHED,
+    Assumption.NO_PROVISIONER,
+    Assumption.NODES,
+    Assumption.SEVERAL_NODES,
+    Assumption.NOT_SINGLE_NODE,
+    Assumption.PLACEMENT,
+    Assumption.NO_MUTATION,
+    Assumption.NO_LABELS,
+    Assumption.NO_GRANTS,
+    Assumption.CONTROLLER,
+    Assumption.LATEST,
+    Assumption.STRICT_INGRESS,
+}
+"""What even a complete release does not say."""

@@ -47,6 +47,8 @@ def prepare(environment: Environment) -> Manifests:
     is_dump = {"Node", "Pod"} <= exported if is_repository else bool(exported)
     if not is_dump and (environment.is_discovered or releases_of(manifests).count > 1):
         manifests = evolve(manifests, extent=Extent.PARTIAL)
+    elif not is_dump and environment.is_nested:
+        manifests = evolve(manifests, extent=Extent.RELEASE)
     while True:
         try:
             return _without_port_conflicts(

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.checks.assumptions import Assumption
+from wavetank.checks.assumptions import ABOUT_CLUSTER, Assumption
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.neighbourhood import AMBIENT_KINDS
@@ -34,9 +34,12 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.read import Extent
 from wavetank.manifests.releases import releases_of
 
+_GRANTED = {*Assumption} - {Assumption.UNREAD, Assumption.NAMESPACE, Assumption.LEASE_LOCK}
+
 CORROBORATED = {
     Extent.PARTIAL: set[Assumption](),
-    Extent.WHOLE: {*Assumption} - {Assumption.UNREAD, Assumption.NAMESPACE, Assumption.LEASE_LOCK},
+    Extent.WHOLE: _GRANTED,
+    Extent.RELEASE: _GRANTED - ABOUT_CLUSTER,
     Extent.CHANGE: {*Assumption},
 }
 """What is granted for each type of input. For the others, the input itself gives cause to doubt."""

@@ -70,6 +70,7 @@ _URL = re.compile(
     rf"(?::(\d{{1,5}}))?{_END}"
 )
 _USER_INFO = re.compile(r"(?<=://)[^\s@]{0,200}@")
+_PACKAGE_MANAGERS = ("apt", "apt-get", "apk", "yum", "dnf", "microdnf", "tdnf", "zypper", "brew")
 _HOST_PORT = re.compile(rf"{_START}({_HOST}):(\d{{2,5}}){_END}")
 _QUALIFIED = re.compile(rf"{_START}((?:{_LABEL}\.){{2,3}}svc(?:\.{_LABEL}){{0,5}}\.?){_END}")
 _DEV_TCP = re.compile(rf"/dev/tcp/({_HOST})/(\d{{1,5}})\b")
@@ -142,6 +143,8 @@ def in_command(words: Sequence[str]) -> Iterator[Address]:
     """Yield the addresses in one command: operands of known tools, options, and other words."""
     for at, word in enumerate(words):
         tool = word.rpartition("/")[2].removesuffix(".sh")
+        if tool in _PACKAGE_MANAGERS and {"install", "add"} & {*words[at:]}:
+            break  # the names of tools that follow are packages
         if found := list(_of_tool(tool, words[at + 1 :], at)):
             yield from found
             return

@@ -109,6 +109,12 @@ def _with_named_nodes(
     return nodes
 
 
+def is_pinned(spec: PodSpec) -> bool:
+    """Return whether the pod names the only node on which it can run."""
+    hosts = named_hosts(node_terms_of(spec) or ())
+    return bool(spec.node_name) or HOSTNAME_LABEL in spec.node_selector or len(hosts) == 1
+
+
 def named_hosts(terms: Sequence[NodeSelectorTerm]) -> list[str]:
     """Return the nodes that a node affinity lists by name."""
     return [

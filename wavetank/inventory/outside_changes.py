@@ -20,6 +20,16 @@ _MUTATING_KIND = re.compile(r"(Mutating|Generating)\w*Policy|\.mutations\.gateke
 _SINGLE_NODE = re.compile(
     r"(?i)\b(single|one|1)[- ]node\W+(\w+\W+){0,2}(cluster|k[038]s|kube|talos)"
 )
+_LOCAL_CLUSTER = re.compile(
+    r"(?i)\b(minikube|k3d|kind (create )?cluster|kind\.sigs\.k8s\.io"
+    r"|docker desktop\b.{0,40}\bkubernetes|kubernetes\b.{0,40}\bdocker desktop)\b"
+)
+_LARGER_CLUSTER = re.compile(
+    r"(?i)\b([ae]ks|gke|doks|eksctl|gcloud|kops|kubeadm|kubespray|talos|rke2?|k[03]s|openshift"
+    r"|(production|cloud|managed) (cluster|kubernetes)|(multi|two|three|[2-9])[- ]?nodes?"
+    r"|role: worker|node add)\b|--(nodes|agents|servers)\b"
+    r"|(create cluster|cluster create|minikube start)\b.{0,200} (--config|-[acn])\b"
+)
 _WORKER_COUNT = re.compile(
     r"(?i)(?<![\w.-])(single|one|two|three|four|five|six|several|multiple|\d+)x?[- ]workers?"
     r"(?= nodes?\b| and\b| ?[^\w -]|$)"
@@ -67,8 +77,14 @@ def may_have_one_node(manifests: Manifests) -> bool:
     """Return whether the README describes one node or one worker, and no Nodes say otherwise."""
     texts = (text for path, text in manifests.other_texts.items() if INSTRUCTIONS.search(path))
     return not manifests.of_kind("Node") and any(
-        _SINGLE_NODE.search(text) or _has_one_worker(text) for text in texts
+        _SINGLE_NODE.search(text) or _has_one_worker(text) or _is_only_local(text) for text in texts
     )
+
+
+def _is_only_local(text: str) -> bool:
+    """Return whether its only target is a development cluster, which has one node by default."""
+    is_larger = _LARGER_CLUSTER.search(text) or _WORKER_COUNT.search(text)
+    return bool(_LOCAL_CLUSTER.search(text)) and not is_larger
 
 
 def _has_one_worker(text: str) -> bool:

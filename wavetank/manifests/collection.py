@@ -29,6 +29,7 @@ class Extent(Enum):
     """How far manifests can be taken for all that there is.
 
     - ``WHOLE``: the user gave one release, or a dump of a cluster.
+    - ``RELEASE``: they are the only release inside a repository. Its cluster is unknown.
     - ``PARTIAL``: they are several releases, or were found in a repository.
     - ``CHANGE``: they are compared with another version, which shares their surroundings.
     """
@@ -36,6 +37,7 @@ class Extent(Enum):
     WHOLE = auto()
     PARTIAL = auto()
     CHANGE = auto()
+    RELEASE = auto()
 
 
 @frozen

@@ -20,6 +20,7 @@ from wavetank.inventory.container_settings import (
     may_be_database,
     pod_spec_path,
 )
+from wavetank.inventory.nodes import is_pinned, why_one_per_node
 from wavetank.inventory.workloads import Workload, kind_and_key_of, pod_of, scaler_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
@@ -135,7 +136,11 @@ def _spread(of: Subject, key: str) -> Fix | None:
 def _rollout_outage(of: Subject) -> Iterator[Fix]:
     surge = {"maxSurge": 1, "maxUnavailable": 0}
     field = "strategy" if of.workload.kind == "Deployment" else "updateStrategy"
-    if of.is_recreated:
+    if is_pinned(of.workload.spec) and (why := why_one_per_node(of.workload)):
+        yield Fix(
+            f"accept the outage, or allow a second node: {why} blocks a surge pod on its node"
+        )
+    elif of.is_recreated:
         edit = of.edit("spec.strategy.type", "RollingUpdate")
         yield Fix(f"use strategy RollingUpdate, {SIDE_BY_SIDE}", (edit,), (Remedy.ROLLING_UPDATE,))
     elif of.workload.replicas > 1:

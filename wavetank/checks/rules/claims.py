@@ -11,7 +11,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of, node_terms_of
+from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of
 from wavetank.invariants.operations.object_intent import (
     pvc_is_eventually_bound,
     workload_pods_are_created_and_scheduled,
@@ -21,7 +21,7 @@ from wavetank.invariants.statements import (
     Reason,
 )
 from wavetank.inventory.attachments import is_storage_known, needs_attachment
-from wavetank.inventory.nodes import named_hosts
+from wavetank.inventory.nodes import is_pinned
 from wavetank.inventory.outside_changes import may_have_one_node
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
@@ -73,6 +73,8 @@ SINGLE_NODE_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
 """The provisioner of StorageClasses whose volumes are created manually."""
+
+_UNKNOWN_CLUSTER = (Extent.PARTIAL, Extent.RELEASE)
 
 
 def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -167,8 +169,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         if workload.kind != "Deployment" or not claims or not workload.replicas:
             continue
         spec, name = workload.spec, claims[0].metadata.name
-        is_pinned = spec.node_name or len(named_hosts(node_terms_of(spec) or ())) == 1
-        if is_pinned or HOSTNAME_LABEL in spec.node_selector or affinity_of(spec):
+        if is_pinned(spec) or affinity_of(spec):
             continue  # its pods share a node
         is_chart, caveats = releases_of(manifests).is_chart(workload.template_of), []
         assumes = Assumption.ATTACHED.unless(
@@ -183,7 +184,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
             if not is_chart and may_have_one_node(manifests):
                 assumes = (Assumption.NOT_SINGLE_NODE, *assumes)
-            elif manifests.extent is Extent.PARTIAL and not manifests.of_kind("Node"):
+            elif manifests.extent in _UNKNOWN_CLUSTER and not manifests.of_kind("Node"):
                 caveats.append("this needs a second schedulable node; the input lists no Nodes")
         if workload.replicas > 1:
             shared = _report_shared_claim(workload, claims)
@@ -259,7 +260,7 @@ def _must_move(
         name = class_name(claim)
         if name == "" or name in manual or claim.spec.rest.get("volumeName"):
             return False
-        return name is not None or not (manifests.unread or manifests.extent is Extent.PARTIAL)
+        return name is not None or not (manifests.unread or manifests.extent in _UNKNOWN_CLUSTER)
 
     return any(map(is_attached, claims))
 

@@ -10,7 +10,7 @@ from functools import cached_property
 from attrs import evolve, field, frozen
 
 from wavetank.manifests.approximations import generated_secret_names
-from wavetank.manifests.documents import Document, digest_of, string_of
+from wavetank.manifests.documents import ENCRYPTED, Document, digest_of, string_of
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.kind_lookup import is_misspelt_kind
 from wavetank.manifests.located_yaml import Defect, Located, ReaderWarning, SourceLocation
@@ -136,6 +136,7 @@ class Environment:
     ``neighbours`` are the other releases of the repository that may run there too.
     ``created`` locates the scripts and instructions that create further objects, by kind and name.
     ``is_discovered``: it was put together from a repository, and not given by the user.
+    ``is_nested``: it lies below the root of the repository that the user gave.
     ``unlisted`` are the objects in files that the kustomization beside them omits.
     ``other_texts`` are its scripts, unrendered templates and main README, by path.
     """
@@ -147,6 +148,7 @@ class Environment:
     is_discovered: bool = False
     unlisted: tuple[Document, ...] = ()
     other_texts: dict[str, str] = field(factory=dict, repr=False)
+    is_nested: bool = False
 
     @property
     def digest(self) -> str:
@@ -222,8 +224,9 @@ class Environment:
     def manifests(self) -> Manifests:
         """Decode its objects. Invalid ones are listed in ``unread``."""
         documents = self.documents
-        found = read_documents(documents, keep_going=True)
-        invalid = map(self.judge, found.unread)
+        locked = {each: _as_encrypted(each) for each in documents if ENCRYPTED in each.title}
+        found = read_documents([e for e in documents if e not in locked], keep_going=True)
+        invalid = (*map(self.judge, found.unread), *locked.values())
         titles = {each.title for each in found.unread}
         rejected = [each for each in documents if each.title in titles]
         near = [document for each in self.neighbours for document in each.documents]
@@ -256,6 +259,19 @@ class Environment:
             other_texts=self.other_texts,
             unseen_pods=tuple(each for each in (*rejected, *near) if each.pod_labels),
         )
+
+
+def _as_encrypted(document: Document) -> Unread:
+    """Return the record of an object of which SOPS has encrypted even the kind or the name."""
+    place, kind = document.place, document.get("kind")
+    return Unread(
+        f"file {place.file}",
+        "it is encrypted with SOPS",
+        place,
+        "decrypt it, or --exclude it",
+        digest=digest_of(document.text),
+        kinds=("Secret", "ConfigMap") if ENCRYPTED in kind else (kind,),
+    )
 
 
 @frozen

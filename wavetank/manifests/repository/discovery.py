@@ -108,6 +108,7 @@ def read_repository(
             is_discovered=is_discovered,
             unlisted=tuple(survey.unlisted),
             other_texts=texts,
+            is_nested=survey.is_nested(roots[0]),
         )
         for e in found
     )
@@ -237,6 +238,12 @@ class _Survey:
         """Whether the user gave the root of a repository."""
         return any(os.path.exists(f"{top}/.git") for top in self.tops)
 
+    def is_nested(self, root: Root) -> bool:
+        """Return whether it was found inside a repository, and not named by the user."""
+        is_values = self.space.tree.is_file(root.path)
+        folder = (os.path.dirname(root.path) or ".") if is_values else root.path
+        return self.is_project and not self._is_top(folder)
+
     def _is_top(self, folder: str) -> bool:
         return self.real(folder) in map(self.real, self.tops)
 
@@ -289,6 +296,7 @@ class _Survey:
         for each in (*candidates, *candidates, *candidates):  # a later root may deploy an earlier
             render(each)
         found = sorted((r for _, roots, _ in done.values() for r in roots), key=lambda r: r.path)
+        found = self._without_copies(found)
         used = self.in_builds.union(*(used for _, _, used in done.values()))
         rest = join_files("other files", list(self._foreign_files(used)))
         unused = (e for e in self.unread if e.message or self.real(e.place.file) not in used)
@@ -298,6 +306,19 @@ class _Survey:
             return [Root(self.space.paths[0], (evolve(rest, unread=unread),))]
         extra = (evolve(rest, unread=unread),) if unread else ()
         return [evolve(found[0], releases=(*found[0].releases, *extra)), *found[1:]]
+
+    def _without_copies(self, roots: list[Root]) -> list[Root]:
+        """Read a directory once if its chart and its kustomization render the same objects."""
+        both = {*map(os.path.dirname, self.charts)} & {*map(os.path.dirname, self.kustomizations)}
+        twins = [each for each in roots if each.path in {folder or "." for folder in both}]
+        for root in reversed(twins):  # of two equals, the kustomization has the exact locations
+            own, *deployed = root.releases
+            texts = {each.text for each in own.documents}
+            others = (release for each in roots if each is not root for release in each.releases)
+            is_copy = any(texts <= {d.text for d in each.documents} for each in others)
+            if texts and is_copy and not (deployed or own.unread):
+                roots = [each for each in roots if each is not root]
+        return roots
 
     def _is_entry(self, candidate: _Candidate) -> bool:
         return bool(re.search(r"flux|cluster|bootstrap|root", candidate.path))

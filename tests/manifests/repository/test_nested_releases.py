@@ -1,0 +1,81 @@
+"""Releases that are discovered inside a repository: their grading, duplicates and advice."""
+
+import pytest
+
+from tests.checks.small_inputs import claim, container, mounting, obj, service, workload
+from tests.manifests.repository.layouts import read, replicas, write
+from tests.manifests.repository.test_evidence import reported
+from tests.manifests.repository.test_surroundings import as_files
+from wavetank.checks.assumptions import Assumption
+from wavetank.checks.environments import prepare
+from wavetank.checks.grading import grade
+from wavetank.checks.rules.claims import check_claims
+from wavetank.checks.runner import check
+from wavetank.inventory.addresses import in_command
+
+
+def kustomization(*objects):
+    return as_files({"web/a.yaml": objects}) | {"web/kustomization.yaml": "resources: [a.yaml]"}
+
+
+@pytest.mark.parametrize(("path", "doubts"), [(".", (Assumption.ATTACHED,)), ("web", ())])
+def test_a_discovered_release_says_nothing_about_its_cluster(kustomize, path, doubts):
+    files = kustomization(workload(pod=mounting(), replicas=2), claim())
+    manifests = prepare(*read(files, path).environments)
+    found = {each.type.id: grade(each, manifests).doubts for each in check_claims(manifests)}
+    assert found == {"pvc-shared-across-nodes": doubts, "rollout-blocked-by-volume": doubts}
+
+
+@pytest.mark.parametrize(
+    ("readme", "is_reported"),
+    [
+        ("minikube start", False),
+        ("kind create cluster", False),
+        ("k3d cluster create", False),
+        ("Enable Kubernetes in Docker Desktop.", False),
+        ("minikube start --nodes 3", True),
+        ("kind create cluster --config kind.yaml", True),
+        ("Use minikube or EKS.", True),
+        ("Build this kind of image with Docker Desktop.", True),
+    ],
+)
+def test_a_local_cluster_has_one_node(readme, is_reported):
+    objects = [workload(pod=mounting(), replicas=2), claim(storageClassName="longhorn")]
+    assert bool(reported(objects, {"README.md": readme})) == is_reported
+
+
+@pytest.mark.parametrize(("count", "environments"), [(2, 1), (3, 2)])
+def test_a_chart_and_a_kustomization_count_once_if_equal(helm, kustomize, count, environments):
+    files = kustomization(workload(replicas=2))
+    files |= as_files({"web/templates/a.yaml": [workload(replicas=count)]})
+    files["web/Chart.yaml"] = "{apiVersion: v2, name: web, version: 1.0.0}"
+    assert len(replicas(read(files))) == environments
+
+
+def test_a_fully_encrypted_file_is_skipped_without_its_ciphertext():
+    value = "ENC[AES256_GCM,data:YQ==,type:str]"
+    locked = obj("Secret", value) | {"apiVersion": value, "kind": value, "sops": {"mac": value}}
+    (found,) = prepare(*read(as_files({"web/a.yaml": [locked]})).environments).unread
+    assert found.describe() == "web/a.yaml: it is encrypted with SOPS"
+    assert found.fix == "decrypt it, or --exclude it"
+
+
+@pytest.mark.slow
+def test_no_surge_is_advised_for_a_host_port_on_one_node():
+    server = workload(
+        container(ports=[{"containerPort": 80}]),
+        pod={"hostNetwork": True, "nodeSelector": {"kubernetes.io/hostname": "a"}},
+        strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}},
+    )
+    write(as_files({"web/a.yaml": [server, service()]}))
+    causes = check(["."], budget="1", all_traces=False).causes
+    (found,) = (each for each in causes if each.type.id == "rollout-outage")
+    assert "a host port blocks a surge pod" in found.suggestion
+
+
+@pytest.mark.parametrize(
+    ("command", "hosts"),
+    [("apt-get install curl jq", []), ("sudo apk add wget git", []), ("sudo curl web", ["web"])],
+)
+def test_installing_a_client_calls_nothing(command, hosts):
+    assert [each.host for each in in_command(command.split())] == hosts
