@@ -8,10 +8,12 @@ from tests.manifests.repository.test_evidence import reported
 from tests.manifests.repository.test_surroundings import as_files
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.environments import prepare
+from wavetank.checks.fixes.proposals import PROPOSERS, Subject
 from wavetank.checks.grading import grade
 from wavetank.checks.rules.claims import check_claims
 from wavetank.checks.runner import check
 from wavetank.inventory.addresses import in_command
+from wavetank.inventory.workloads import workloads_of
 
 
 def kustomization(*objects):
@@ -71,6 +73,19 @@ def test_no_surge_is_advised_for_a_host_port_on_one_node():
     causes = check(["."], budget="1", all_traces=False).causes
     (found,) = (each for each in causes if each.type.id == "rollout-outage")
     assert "a host port blocks a surge pod" in found.suggestion
+
+
+@pytest.mark.parametrize("outage", ["drain-outage", "node-loss-outage"])
+@pytest.mark.parametrize(
+    ("pod", "advice"),
+    [({"nodeSelector": {"kubernetes.io/hostname": "a"}}, "pinned"), (mounting(), "ReadWriteMany")],
+)
+def test_pods_that_cannot_separate_get_no_budget_or_spread(outage, pod, advice):
+    files = as_files({"web/a.yaml": [workload(pod=pod, replicas=2), claim()]})
+    manifests = prepare(*read(files).environments)
+    (fix,) = PROPOSERS[outage](Subject(None, manifests, *workloads_of(manifests)))
+    assert advice in fix.text
+    assert not fix.edits
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from wavetank.checks.rules.operations import ADD_BUDGET, ALLOW_ONE_DISRUPTION, a
 from wavetank.checks.rules.scheduling import HONOR_TAINTS
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
 from wavetank.invariants.statements import Reason
+from wavetank.inventory.attachments import needs_attachment
 from wavetank.inventory.container_settings import (
     concurrent_containers_of,
     may_be_database,
@@ -283,11 +284,22 @@ def _deadline(of: Subject) -> Iterator[Fix]:
     yield of.as_worded(of.edit(f"{job}.activeDeadlineSeconds", 3600))
 
 
+def _shares_volume(of: Subject) -> bool:
+    claims = single_node_claims(of.manifests, of.workload)
+    return any(needs_attachment(of.manifests, each) for each in claims)
+
+
 def _survives(*parts: Callable[[Subject], Fix | None]) -> Proposer:
     """For an outage, which needs a second pod and these further fixes."""
 
     def propose(of: Subject) -> Iterator[Fix]:
-        if hasattr(of.spec, "replicas"):
+        if not hasattr(of.spec, "replicas"):
+            return
+        if is_pinned(of.workload.spec):  # a budget would only block the drain
+            yield Fix("accept the outage, or run a pod on a second node: all are pinned to one")
+        elif of.workload.replicas > 1 and _shares_volume(of):
+            yield Fix("use ReadWriteMany, or one claim per pod, so that the pods can be spread")
+        else:
             fixes = list(_together(_second_pod(of), *(part(of) for part in parts)))
             yield from fixes or [Fix("relax what ties its pods to the same nodes, or add nodes")]
 
