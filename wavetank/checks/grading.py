@@ -127,8 +127,8 @@ def _with_origin(finding: ManifestFinding, manifests: Manifests) -> ManifestFind
 
 def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Assumption]:
     releases, kind = releases_of(manifests), finding.type.id
-    sources = (each.resource.title for each in manifests.stand_ins if each.title == finding.about)
-    if next(sources, finding.about) in manifests.unapplied:
+    resource = manifests.resource_for(finding.about)
+    if (resource.title if resource else finding.about) in manifests.unapplied:
         yield Assumption.APPLIED
     if has_unread_values(manifests, finding.about):
         yield Assumption.DEFAULT_VALUES

@@ -148,7 +148,7 @@ def _reapply_trials(
     """Yield a trial that reapplies the manifest while load keeps the workload scaled up."""
     wanted = workload.template_of
     scaler = scaler_of(manifests, workload)
-    is_keda = any(each.title == kind_and_key_of(scaler) for each in manifests.stand_ins)
+    is_keda = manifests.resource_for(kind_and_key_of(scaler)) is not None
     if not (wanted.spec.replicas or is_keda):
         return  # 0 replicas turn a HorizontalPodAutoscaler off
     most = min(scaler.spec.max_replicas, workload.replicas + MAX_EXTRA_REPLICAS)

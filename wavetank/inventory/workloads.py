@@ -318,5 +318,5 @@ def split_title(title: str) -> tuple[str, str, str]:
 
 def scales_from_zero(manifests: Manifests, scaler: Any) -> bool:
     """Return whether the autoscaler stands for a ScaledObject that stops and starts all pods."""
-    sources = (e.resource for e in manifests.stand_ins if e.title == kind_and_key_of(scaler))
-    return any(e.qualified_kind == SCALED_OBJECT and idles_at_zero(e) for e in sources)
+    source = manifests.resource_for(kind_and_key_of(scaler))
+    return source is not None and source.qualified_kind == SCALED_OBJECT and idles_at_zero(source)

@@ -96,6 +96,10 @@ class Manifests:
             self._by_kind[kind] = tuple(obj for obj in self.objects if obj.kind == kind)
         return self._by_kind[kind]
 
+    def resource_for(self, title: str) -> Resource | None:
+        """Return the custom resource for which this object stands in, or None."""
+        return next((each.resource for each in self.stand_ins if each.title == title), None)
+
     def unread_source(self, kind: str, namespace: str, name: str = "") -> Unread | None:
         """Return unread input that may contain such an object. An empty argument matches any."""
         # An object in the default namespace may be installed in any.

@@ -21,8 +21,8 @@ from wavetank.invariants.statements import (
     Reason,
 )
 from wavetank.inventory.attachments import is_storage_known, needs_attachment
+from wavetank.inventory.cluster_size import may_have_one_node
 from wavetank.inventory.nodes import is_pinned
-from wavetank.inventory.outside_changes import may_have_one_node
 from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.inventory.workloads import (
     Workload,

@@ -131,9 +131,11 @@ class WatchComparison:
 
     def _is_behind(self) -> bool:
         """Return whether predicted responses are missing, and all others have matched."""
-        pairs = [(self.heard[of], told) for of, told in self.expected.told.items()]
-        is_short = any(len(heard) < len(told) for heard, told in pairs)
-        return is_short and all(heard == told[: len(heard)] for heard, told in pairs)
+        pairs = [(self.heard[watch], each) for watch, each in self.expected.told.items()]
+        is_short = any(len(actual) < len(expected) for actual, expected in pairs)
+        return is_short and all(
+            received == expected[: len(received)] for received, expected in pairs
+        )
 
     def settled(self, before_compaction: bool = False) -> str:
         """Wait for the responses that the model predicts. Return the difference, or ""."""
