@@ -1,7 +1,8 @@
 """Freezes the fixtures of a release: ``python tools/freeze_release.py CHECKOUT PREVIOUS NAME``.
 
 It runs the code in CHECKOUT, and writes ``tests/compat/releases/NAME``. The command lines, searches
-and input files are those in the folder of the release PREVIOUS. It needs the development
+and input files are those in the folder of the release PREVIOUS. Of the code's names, it freezes
+only the public API and the imports of the manual and the examples. It needs the development
 dependencies, and takes about two minutes.
 """
 
@@ -24,7 +25,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 COMPAT = Path(__file__).resolve().parents[1] / "tests" / "compat"
-PACKAGES = {"wavetank": (), "model": ("wavetank",), "invariants": ("wavetank",)}
+PUBLIC_MODULES = ("wavetank", "wavetank.stateful", "wavetank.strategies")
 BLOCK = re.compile(r"^```(python|yaml)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 RECORDED = (
@@ -51,27 +52,9 @@ def wavetank(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     return done
 
 
-def defined_names(source: str) -> Iterator[str]:
-    for node in ast.parse(source).body:
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
-            yield node.name
-        elif isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
-            for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
-                parts = target.elts if isinstance(target, ast.Tuple) else [target]
-                yield from (each.id for each in parts if isinstance(each, ast.Name))
-
-
-def public_names(checkout: Path) -> Iterator[tuple[str, list[str]]]:
-    """Yield each module with the public names that it defines or lists in ``__all__``."""
-    for package, prefix in PACKAGES.items():
-        for path in sorted((checkout / package).rglob("*.py")):
-            parts = path.relative_to(checkout).with_suffix("").parts
-            module, source = ".".join((*prefix, *parts)).removesuffix(".__init__"), path.read_text()
-            names = set(defined_names(source))
-            if "__all__" in names:
-                names |= set(import_module(module).__all__)
-            if path.stem != "__main__":
-                yield module, sorted(name for name in names if not name.startswith("_"))
+def public_names() -> dict[str, list[str]]:
+    """Return the names of the public API, by module. Internal names are not frozen."""
+    return {module: sorted(import_module(module).__all__) for module in PUBLIC_MODULES}
 
 
 def commands(parser: argparse.ArgumentParser, name: str = "") -> Iterator[tuple[str, Any]]:
@@ -106,7 +89,7 @@ def pytest_interface() -> dict[str, Any]:
 def copy_snippets(checkout: Path, folder: Path) -> None:
     """Write the manual's Python and YAML blocks, which include a configuration and a script."""
     folder.mkdir()
-    for page in (checkout / "README.md", *checkout.glob("docs/*.md")):
+    for page in (checkout / "README.md", checkout / "CONTRIBUTING.md", *checkout.glob("docs/*.md")):
         for number, (language, text) in enumerate(BLOCK.findall(page.read_text()), 1):
             suffix = "py" if language == "python" else language
             (folder / f"{page.stem.lower().replace('-', '_')}_{number}.{suffix}").write_text(text)
@@ -118,6 +101,17 @@ def imports(folder: Path) -> list[str]:
     )
     found = {ast.unparse(node) for node in nodes if isinstance(node, ast.Import | ast.ImportFrom)}
     return sorted(each for each in found if each.split()[1].startswith("wavetank"))
+
+
+def record_machines(folder: Path, previous: Path) -> None:
+    """Run the failing machines of the previous release, and keep the traces that they save."""
+    shutil.copytree(previous, folder, ignore=shutil.ignore_patterns("*.json", "__pycache__"))
+    with TemporaryDirectory() as copy:
+        shutil.copytree(folder, copy, dirs_exist_ok=True)
+        command = [sys.executable, "-m", "pytest", "saved_machines.py", "--tank-save", str(folder)]
+        subprocess.run(command, cwd=copy, capture_output=True)
+    if not any(folder.glob("*.json")):
+        sys.exit(f"the machines in {folder} saved no trace")
 
 
 def checkpoints(folder: Path, previous: Path) -> Iterator[tuple[str, Any]]:
@@ -164,14 +158,18 @@ def freeze(checkout: Path, previous: Path, folder: Path) -> None:
     for name in ("recordings/client.py", "histories/stale_read.jsonl"):
         (folder / name).parent.mkdir()
         shutil.copy(previous / name, folder / name)
+    for example in (previous / "examples").glob("*.py"):  # a search may use one that was renamed
+        if not (folder / "examples" / example.name).exists():
+            shutil.copy(example, folder / "examples")
     copy_snippets(checkout, folder / "snippets")
     cli = import_module("wavetank.cli")
-    write_table(folder / "names.json", dict(public_names(checkout)))
+    write_table(folder / "names.json", public_names())
     write_table(folder / "imports.json", imports(folder))
     write_table(folder / "commands.json", dict(commands(cli.build_parser(*cli.COMMANDS))))
     write_table(folder / "pytest.json", pytest_interface())
     for command in RECORDED:
         wavetank(folder, *shlex.split(command.format(python=shlex.quote(sys.executable))))
+    record_machines(folder / "machine_traces", previous / "machine_traces")
     write_table(folder / "checkpoints.json", dict(checkpoints(folder, previous)))
     write_table(folder / "json_outputs.json", list(json_outputs(folder, previous)))
 

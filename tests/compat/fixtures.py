@@ -7,7 +7,8 @@ from pathlib import Path
 FIRST = Path(__file__).parent / "releases" / "07ac9cd9"
 SECOND = Path(__file__).parent / "releases" / "c07ea808"
 THIRD = Path(__file__).parent / "releases" / "3644b9e3"
-RELEASES = (FIRST, SECOND, THIRD)
+FOURTH = Path(__file__).parent / "releases" / "caa8cdb3"
+RELEASES = (FIRST, SECOND, THIRD, FOURTH)
 
 EXHAUSTIVE = os.environ.get("WAVETANK_COMPAT") == "all"
 """Whether to run every case of the slow tests instead of a sample."""

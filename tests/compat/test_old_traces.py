@@ -30,7 +30,7 @@ def only(release, pattern):
 
 @pytest.mark.slow
 def test_every_shipped_trace_opens():
-    assert len(SHIPPED) == 35 + 161 + 163
+    assert len(SHIPPED) == 35 + 161 + 163 + 189
     named_alike = 0
     for path in SHIPPED:
         trace = read_trace(path)
@@ -43,7 +43,7 @@ def test_every_shipped_trace_opens():
     assert named_alike == 154  # as in c07ea808, which had kept seven names from earlier commits
 
 
-CORRECTED = [only(release, "kube-B2-*") for release in RELEASES]
+CORRECTED = [only(release, "kube-B2-*") for release in RELEASES[:3]]
 """These relied on a requeue at the expiry of expectations, which Kubernetes does not have."""
 
 

@@ -109,11 +109,21 @@ _THIRD = {  # 3644b9e3, without the hidden spellings, over which these took prec
     "whatif": "filename selector wave surge like namespace replicas force scheduler-config "
     "timeout plan-only format with save no-save feature-gates quiet verbose",
 }
+_ADDED_IN_FOURTH = {  # caa8cdb3
+    "check": "exclude values variable source download skip-remote enable-plugins base summary",
+    "confirm": "real components repeats format with quiet verbose",
+    "conform validation": "differences format record etcd rounds seed quiet verbose",
+    "hunt": "show-fault-free real components from deployment strict-rbac idle",
+    "install-kubernetes": "into quiet verbose",
+    "replay": "from",
+    "serve": "as-is allow-host fault-client",
+}
+_FOURTH = {name: f"{_THIRD.get(name, '')} {added}" for name, added in _ADDED_IN_FOURTH.items()}
 
 
 def released_flag(command: str, prefix: str) -> str | None:
     """Return the flag that ``prefix`` abbreviated in an earlier release of ``command``, if any."""
-    for release in (_SECOND, _FIRST, _THIRD):  # the third kept the earlier meanings
+    for release in (_SECOND, _FIRST, _THIRD, _FOURTH):  # later ones kept the earlier meanings
         flags = (f"--{name}" for name in ("help", *release.get(command, "").split()))
         matches = [flag for flag in flags if flag.startswith(prefix)]
         if len(matches) == 1:

@@ -1,0 +1,26 @@
+# test_shop.py
+from hypothesis.stateful import invariant, rule
+
+from wavetank.stateful import KubeMachine
+
+
+class Shop(KubeMachine):
+    manifests = "k8s/"
+    start_converged = True  # begin with all pods ready
+    faults = {"crash_process": 1}  # maximum per run
+    user_operations = []  # only your own rules
+
+    @rule()
+    def release(self):
+        self.kubectl.set_image("web", "shop:v2")
+
+    @invariant()
+    def web_is_available(self):
+        assert self.state.ready_pods("web")
+
+    @invariant()
+    def at_most_three_ready_pods(self):
+        assert len(self.state.ready_pods("web")) <= 3
+
+
+TestShop = Shop.TestCase
