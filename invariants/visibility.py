@@ -20,6 +20,8 @@ from typing import Any, TypeVar
 
 from attrs import astuple
 
+from wavetank.model.stored_names import stored_name
+
 T = TypeVar("T")
 
 PRIVATE_IN_KUBERNETES = frozenset(
@@ -86,7 +88,7 @@ def find_private_read(root: object, private: frozenset[str]) -> str | None:
 def _names_in(value: Any) -> list[str]:
     """Return the name of a model class, or the attributes and globals that code reads."""
     if isinstance(value, type):
-        return [value.__name__] if value.__module__.startswith(_MODEL) else []
+        return [stored_name(value)] if value.__module__.startswith(_MODEL) else []
     if isinstance(value, attrgetter):
         paths: Any = value.__reduce__()[1]
         return [name for path in paths for name in path.split(".")]

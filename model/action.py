@@ -12,6 +12,8 @@ from typing import Any
 
 import attrs
 
+from wavetank.model.stored_names import stored_name
+
 
 class Action:
     """One nondeterministic choice. Subclasses are ``@frozen`` attrs classes.
@@ -24,8 +26,8 @@ class Action:
 
     @classmethod
     def kind(cls) -> str:
-        """Return the class name in snake_case: ``deliver_message`` for ``DeliverMessage``."""
-        return re.sub(r"(?<!^)(?=[A-Z])", "_", cls.__name__).lower()
+        """Return the stored name in snake_case: ``deliver_message`` for ``DeliverMessage``."""
+        return re.sub(r"(?<!^)(?=[A-Z])", "_", stored_name(cls)).lower()
 
     def sentence(self) -> str:
         """Describe the action in one short English clause, without a full stop."""

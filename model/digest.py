@@ -9,6 +9,9 @@ with BLAKE2b. The encoding omits:
 - module paths, so that moving code changes no digest. A class is encoded by its name, and a field
   marked ``metadata={"digest": FUNCTION_NAME}`` holds ``module:function`` and is encoded by the
   function's name.
+
+Classes, fields and functions are encoded by their stored names (``stored_names.py``), so renaming
+one changes no digest either.
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ import attrs
 
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.stored_names import stored_program_name, stored_qualified_name
 
 DIGEST_BYTES = 8
 
@@ -48,20 +52,16 @@ class _Kept(dict[int, tuple[Any, bytes]]):
         self.function_name = function_name
 
 
-def _without_module(name: str) -> str:
-    return name.rpartition(":")[2]
-
-
 def digest(value: Any) -> str:
     """Return the digest of ``value`` as 16 hexadecimal digits.
 
     Raises ``TypeError`` for a type that has no canonical form (floats, dicts, mutable objects).
     Such values are not allowed in the model.
     """
-    return _hashed(value, _Kept(_without_module))
+    return _hashed(value, _Kept(stored_program_name))
 
 
-def digester(function_name: Callable[[str], str] = _without_module) -> Callable[[Any], str]:
+def digester(function_name: Callable[[str], str] = stored_program_name) -> Callable[[Any], str]:
     """Return a faster :func:`digest` for values that share most parts, like the states of a run.
 
     It encodes each object only once, so the values must be immutable. ``function_name`` returns
@@ -115,7 +115,7 @@ def _constant(value: Any, kept: _Kept) -> bytes:
 
 
 def _member(value: Any, kept: _Kept) -> bytes:
-    text = f"{type(value).__qualname__}.{value.name}".encode()
+    text = f"{stored_qualified_name(type(value))}.{value.name}".encode()
     return b"E%d:%b" % (len(text), text)
 
 
@@ -133,7 +133,7 @@ def _bytes(value: Any, kept: _Kept) -> bytes:
 
 
 def _class(value: Any, kept: _Kept) -> bytes:
-    return b"K%b;" % value.__qualname__.encode()
+    return b"K%b;" % stored_qualified_name(value).encode()
 
 
 def _sequence(value: Any, kept: _Kept) -> bytes:
@@ -182,7 +182,7 @@ def _writer_of_fields(kind: Any) -> Callable[[Any, _Kept], bytes]:
         for f in fields
         if f.default is not attrs.NOTHING
     ]
-    name = kind.__qualname__.encode()
+    name = stored_qualified_name(kind).encode()
     begin = b"C%d:%b" % (len(name), name)
 
     def write(value: Any, kept: _Kept) -> bytes:

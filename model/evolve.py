@@ -17,6 +17,7 @@ from typing import Any, TypeAlias, TypeVar
 
 import attrs
 
+from wavetank.model.stored_names import stored_fields
 from wavetank.model.values import WRITABLE_COPIERS
 
 T = TypeVar("T")
@@ -41,6 +42,10 @@ def evolve(value: T, /, **changes: Any) -> T:
     size, places, read = _copying(kind)
     if size:
         fields = value.__dict__ | changes  # copies all fields at once
+        if len(fields) != size:
+            for name, stored in stored_fields(kind).items():
+                if name in changes:
+                    fields[stored] = fields.pop(name)
         if len(fields) == size:  # otherwise: an unknown field, or a cached value that may be stale
             changed: T = _new(kind)
             _set(changed, "__dict__", fields)
@@ -68,7 +73,8 @@ def _copying(kind: Any) -> _Copying:
     if hasattr(kind, "__attrs_post_init__") or not all(f.init and not f.kw_only for f in fields):
         return 0, {}, None
     has_slots = any(type(getattr(kind, f.name, None)) is MemberDescriptorType for f in fields)
-    if not has_slots and not any(f.converter or f.validator or f.alias != f.name for f in fields):
+    has_aliases = any(f.alias != f.name and f.alias not in stored_fields(kind) for f in fields)
+    if not (has_slots or has_aliases or any(f.converter or f.validator for f in fields)):
         return len(fields), {}, None
     if len(fields) < 2:  # attrgetter does not return a tuple for a single field
         return 0, {}, None

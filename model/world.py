@@ -25,7 +25,7 @@ from wavetank.model.action import Action as Action
 from wavetank.model.action import Observation as Observation
 from wavetank.model.domains import drawn
 from wavetank.model.evolve import evolve
-from wavetank.model.keyword_aliases import keyword_aliases, renamed_fields
+from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.renaming import Symmetry
 from wavetank.model.values import frozen
 
@@ -45,18 +45,12 @@ class NotEnabled(Exception):
         self.why = why
 
 
-@renamed_fields
 @frozen
 class Transition(Generic[W]):
     """A step's result: the new ``state`` and what was ``observed``, in order."""
 
-    world: W = field(alias="state")
+    state: W
     observed: tuple[Observation, ...] = ()
-
-    @property
-    def state(self) -> W:
-        """The state after the step."""
-        return self.world
 
 
 Steps: TypeAlias = Generator[Action, W, None]
@@ -302,7 +296,6 @@ SMALL_STEPS_MOST = 100_000
 """Maximum number of small steps in one schedule; beyond it, the schedule counts as endless."""
 
 
-@renamed_fields
 @frozen
 class Model(Generic[W]):
     """A model that the simulator can run.
@@ -327,7 +320,7 @@ class Model(Generic[W]):
     start: Callable[[Any], W]
     rules: tuple[Row[W], ...]
     components: tuple[Component[W], ...]
-    calm: Callable[[W], tuple[Action, ...]] = field(alias="recovery")
+    recovery: Callable[[W], tuple[Action, ...]]
     shape: Callable[[Any], Hashable] = lambda state: state
     alike: Callable[[W, W], bool] = lambda one, two: True
     parts: tuple[str, ...] = ()
@@ -335,11 +328,6 @@ class Model(Generic[W]):
     _by_action: Mapping[type[Action], Row[W]] = field(
         init=False, repr=False, eq=False, default=attrs.Factory(_by_action, takes_self=True)
     )
-
-    @property
-    def recovery(self) -> Callable[[W], tuple[Action, ...]]:
-        """The function that returns one fair round of the recovery phase."""
-        return self.calm
 
     def rule_of(self, action: Action) -> Row[W] | None:
         """Return the rule or schedule for this kind of action, or None if there is none."""

@@ -19,6 +19,7 @@ from wavetank.model.api.wire import Json, thaw
 from wavetank.model.apiserver.denial import Denial
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import NodeName, ObjectKey, Revision, Uid, Words
+from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 
 
@@ -225,7 +226,7 @@ def describe(request: Any) -> str:
         return f"send {request}"
     kind, key = target_of(request)
     verb = {"UpdateStatus": "update the status of"}.get(
-        type(request).__name__, type(request).__name__.lower()
+        stored_name(type(request)), stored_name(type(request)).lower()
     )
     if isinstance(request, Patch) and request.subresource:
         verb = f"patch the {request.subresource} of"

@@ -45,7 +45,6 @@ from wavetank.model.etcd.requests import KeyValue, prefixed
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.listening import is_serving
 from wavetank.model.machines.machine import Machine
@@ -148,7 +147,6 @@ class Sent:
     request: Request
 
 
-@renamed_fields
 @frozen
 class ControlPlane(ClusterQueries):
     """The complete state of the ``kube`` and ``network`` models. Queries read the objects in etcd.
@@ -191,7 +189,7 @@ class ControlPlane(ClusterQueries):
     mint: Mint = Mint()
     clock: Moment = 0
     cut: tuple[NodeName, ...] = ()
-    wishes: int = field(default=0, alias="user_operations_left")
+    user_operations_left: int = 0
     faults: Faults = Faults()
     etcd: EtcdState | None = None
     applied: Count = 0
@@ -202,11 +200,6 @@ class ControlPlane(ClusterQueries):
     def _short_repr(self) -> str:
         """Stand in for ``repr``, which pytest calls for every failed ``assert`` on a state."""
         return f"<ControlPlane at {self.clock} s, with {len(self.store.keys)} objects>"
-
-    @property
-    def user_operations_left(self) -> int:
-        """The number of user operations still allowed."""
-        return self.wishes
 
     def now(self, process: Process) -> int:
         """Return the time on the process's own clock, in seconds."""

@@ -33,7 +33,6 @@ from wavetank.model.cluster.edits import ApiRequest, ObjectDeletion, ObjectPatch
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import by_budget
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.values import frozen
@@ -113,7 +112,6 @@ def _is_release(config: Any, attribute: Any, text: str) -> None:
         raise ValueError(f"{attribute.name}: expected one of {', '.join(RELEASES)}")
 
 
-@renamed_fields
 @frozen
 class KubeConfig:
     """Configuration of the ``kube`` model.
@@ -192,7 +190,7 @@ class KubeConfig:
     images: tuple[str, ...] = ("web:2", "web:bad", "web:1")
     bad_images: tuple[str, ...] = ("web:bad",)
     scales: tuple[int, ...] = (1, 2, 4, 5, 0)
-    wishes: int = field(default=4, alias="max_user_operations")
+    max_user_operations: int = 4
     faults: FrozenMap[str, int] = field(default=DEFAULT_FAULTS, converter=by_budget)
     controllers: tuple[str, ...] = ()
     api_servers: int = field(default=1, validator=[ge(1), le(3)])
@@ -207,7 +205,7 @@ class KubeConfig:
     gives_addresses: bool = False
     upgraded_api_servers: tuple[str, ...] = ()
     schedulers: tuple[SchedulerConfig, ...] = field(default=(), validator=max_len(3))
-    rare_wishes: bool = field(default=False, alias="rare_user_operations")
+    rare_user_operations: bool = False
     behaviours: FrozenMap[str, Behaviour] = FrozenMap()
     missing_images: tuple[str, ...] = ()
     granted: tuple[str, ...] = ()
@@ -232,13 +230,3 @@ class KubeConfig:
     root_ca: str = field(default="", kw_only=True)
     real_components: tuple[str, ...] = field(default=(), kw_only=True)
     requests: tuple[ApiRequest, ...] = field(default=(), kw_only=True)
-
-    @property
-    def max_user_operations(self) -> int:
-        """The maximum number of user operations per run."""
-        return self.wishes
-
-    @property
-    def rare_user_operations(self) -> bool:
-        """Whether the additional user operations are enabled."""
-        return self.rare_wishes

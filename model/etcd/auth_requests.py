@@ -6,6 +6,7 @@ Simplifications: a token is its user's name, and passwords are stored in plain t
 from __future__ import annotations
 
 from wavetank.model.sorts import Revision
+from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 
 
@@ -29,7 +30,7 @@ class OfUser:
 
     def sentence(self) -> str:
         """Describe the request, for example ``UserAdd alice``."""
-        return f"{type(self).__name__} {self.name}"
+        return f"{stored_name(type(self))} {self.name}"
 
 
 @frozen(cache_hash=True)
@@ -40,7 +41,7 @@ class WithPassword(OfUser):
 
     def sentence(self) -> str:
         """Describe the request, for example ``UserAdd alice 'secret'``."""
-        return f"{type(self).__name__} {self.name} {self.password!r}"
+        return f"{stored_name(type(self))} {self.name} {self.password!r}"
 
 
 class UserAdd(WithPassword):
@@ -71,7 +72,7 @@ class OfRole:
 
     def sentence(self) -> str:
         """Describe the request, for example ``RoleAdd reader``."""
-        return f"{type(self).__name__} {self.name}"
+        return f"{stored_name(type(self))} {self.name}"
 
 
 class RoleAdd(OfRole):
@@ -95,7 +96,7 @@ class OfUserAndRole:
 
     def sentence(self) -> str:
         """Describe the request, for example ``UserGrantRole alice reader``."""
-        return f"{type(self).__name__} {self.name} {self.role}"
+        return f"{stored_name(type(self))} {self.name} {self.role}"
 
 
 class UserGrantRole(OfUserAndRole):
@@ -163,7 +164,7 @@ class OfAuth:
 
     def sentence(self) -> str:
         """Describe the request, for example ``AuthEnable``."""
-        return type(self).__name__
+        return stored_name(type(self))
 
 
 class AuthEnable(OfAuth):

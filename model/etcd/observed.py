@@ -8,6 +8,7 @@ from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.requests import KeyValue, RangeReply, Refused, Reply, TxnReply, ranges_in
 from wavetank.model.sorts import Index, MemberId, Revision
+from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 from wavetank.model.world import Observation
 
@@ -187,4 +188,4 @@ def _found(found: RangeReply) -> str:
 
 
 def _value(kv: KeyValue) -> Any:
-    return kv.value if isinstance(kv.value, str | int) else type(kv.value).__name__
+    return kv.value if isinstance(kv.value, str | int) else stored_name(type(kv.value))

@@ -24,6 +24,7 @@ from wavetank.model.etcd.lease_requests import (
 from wavetank.model.etcd.maintenance_requests import Alarm, LocalRequest, MaintenanceReply
 from wavetank.model.etcd.member_requests import MemberChange, MembersReply
 from wavetank.model.sorts import LeaseId, Revision, Version
+from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 
 TO_THE_END = "\0"
@@ -145,7 +146,7 @@ class Put:
     def sentence(self) -> str:
         """Describe the request: ``put a=v1``, ``put a=v1 with lease 7``."""
         value = self.value
-        words = value if isinstance(value, str | int) else type(value).__name__
+        words = value if isinstance(value, str | int) else stored_name(type(value))
         if isinstance(words, str) and len(words) > 1000:
             words = f"({len(words):,} characters)"
         description = f"put {self.key}={'(current value)' if self.ignore_value else words}"

@@ -16,7 +16,6 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.connections import connection_rules
 from wavetank.model.cluster.traffic import everybody_asks, traffic_rules
 from wavetank.model.evolve import evolve
-from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
@@ -25,7 +24,6 @@ from wavetank.model.world import Action, Component, Model
 from wavetank.model.worlds.kube import STOCK, kube_layer
 
 
-@renamed_fields
 @frozen
 class NetworkConfig(KubeConfig):
     """The ``kube`` configuration, except that pods are already running when a run starts.

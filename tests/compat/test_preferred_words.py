@@ -45,8 +45,7 @@ def visible_texts(name, value):
         yield from ((name, each) for each in annotations if isinstance(each, str))
     if inspect.isclass(value):
         fields = attrs.fields(value) if attrs.has(value) else ()
-        # A field's stored name is an alias if the class has a property of the parameter's name.
-        aliases = {f.name for f in fields if isinstance(getattr(value, f.alias, None), property)}
+        aliases = {f.name for f in fields if f.name != f.alias}  # stored names
         declared = {key for each in value.__mro__ for key in inspect.get_annotations(each)}
         for member in sorted({*dir(value), *declared} - aliases):
             if not member.startswith("_"):

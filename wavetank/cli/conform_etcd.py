@@ -14,6 +14,7 @@ from wavetank.cli.options import add_alias
 from wavetank.cli.terminal import print_detail, print_line, print_result, status
 from wavetank.conform.json_lines import new_recording
 from wavetank.conform.suite import load_suite
+from wavetank.model.stored_names import stored_name
 from wavetank.support.errors import BadInput
 
 if TYPE_CHECKING:
@@ -191,4 +192,4 @@ def _format_value(value: Any) -> str:
         return repr(value)
     fields = [(each, getattr(value, each.name)) for each in attrs.fields(type(value))]
     inside = [f"{each.name}={_format_value(held)}" for each, held in fields if held != each.default]
-    return f"{type(value).__name__}({', '.join(inside)})"
+    return f"{stored_name(type(value))}({', '.join(inside)})"

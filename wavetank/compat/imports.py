@@ -49,6 +49,15 @@ def former_names(name: str) -> list[str]:
     return names[1:]
 
 
+def present_location(module: str, name: str) -> tuple[str, str]:
+    """Return the module and name that a definition has now, given those of any release."""
+    table = aliases()
+    present = table.get(module, module)
+    moved = table.get(f"{module}:{name}") or table.get(f"{present}:{name}") or f"{present}:{name}"
+    present, _, name = moved.partition(":")
+    return present, name
+
+
 def warn_deprecated(old: str, new: str | None, callers: int = 1) -> None:
     """Warn that ``new`` replaces ``old``, at the line ``callers`` frames above the caller."""
     advice = "it has no direct replacement" if new is None else f"use {new.replace(':', '.')}"

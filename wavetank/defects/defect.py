@@ -13,7 +13,6 @@ from attrs import field
 
 from wavetank.defects.source_edit import SourceEdit
 from wavetank.invariants.renamed import present_names
-from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.values import frozen
 
 
@@ -28,7 +27,6 @@ class Replacement:
     by: Callable[..., Any]
 
 
-@renamed_fields
 @frozen(kw_only=True)
 class Defect:
     """A historical bug, or a variation of one, that can be injected into the model.
@@ -53,7 +51,7 @@ class Defect:
     name: str
     title: str
     source: str
-    layer: str = field(alias="model")
+    model: str
     breaks: tuple[str, ...] = field(converter=present_names)
     breaks_of_kubernetes: tuple[str, ...] = field(default=(), converter=present_names)
     replaces: tuple[Replacement, ...] = ()
@@ -63,13 +61,7 @@ class Defect:
     variant_of_full: str = ""
     is_benchmark: bool = False
 
-    @property
-    def model(self) -> str:
-        """The name of the smallest model that exhibits it."""
-        return self.layer
 
-
-@renamed_fields
 @frozen(kw_only=True)
 class Anomaly(Defect):
     """Behaviour of real Kubernetes or etcd today, which the unmodified model also exhibits.

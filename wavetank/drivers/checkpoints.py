@@ -16,6 +16,7 @@ from typing import Any, Generic, TypeVar
 
 import attrs
 
+from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
@@ -57,7 +58,7 @@ def _site_of(label: str) -> str:
 
 def disturbance_key(disturbance: Any) -> str:
     """Return a disturbance's kind and parameters as a string, without its actor."""
-    return f"{type(disturbance).__name__}{attrs.astuple(disturbance, recurse=False)[1:]}"
+    return f"{stored_name(type(disturbance))}{attrs.astuple(disturbance, recurse=False)[1:]}"
 
 
 class CheckpointStore(Generic[W]):

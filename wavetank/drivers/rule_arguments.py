@@ -30,12 +30,14 @@ from zoneinfo import ZoneInfo, available_timezones
 
 import attrs
 
+from wavetank.compat.imports import present_location
 from wavetank.drivers.scripts import Draws
 from wavetank.extensions import module_name_for
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.objects import decode_object, encode_object
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.plain_classes import CACHED_HASH
+from wavetank.model.stored_names import stored_qualified_name
 
 _OBJECT, _INSTANCE, _TUPLE = "<object>", "<instance>", "<tuple>"
 _LITERALS = (type(None), bool, int, str, bytes)
@@ -152,9 +154,10 @@ def _encode(value: Any, home: str) -> Any:
     if _is_api_object(value) and decode_object(data := encode_object(value)) == value:
         return _OBJECT, data
     module = "" if kind.__module__ == home else kind.__module__
-    if _class_named(module, kind.__qualname__, home) is not kind:
+    name = stored_qualified_name(kind)
+    if _class_named(module, name, home) is not kind:
         raise UnusableArguments(f"{kind.__qualname__} is not the class of that name")
-    return _INSTANCE, [module, kind.__qualname__, _encode(_state_of(value), home)]
+    return _INSTANCE, [module, name, _encode(_state_of(value), home)]
 
 
 def _state_of(value: Any) -> Any:
@@ -192,6 +195,8 @@ def _decode(value: Any, home: str, tags: tuple[str, ...]) -> Any:
 
 def _class_named(module: str, name: str, home: str) -> Any:
     """Return a loaded class of a permitted kind. pytest and ``--with`` name modules differently."""
+    if module.startswith("wavetank."):
+        module, name = present_location(module, name)
     last = module.rpartition(".")[2].removeprefix(module_name_for(Path()))
     spellings = (last, module_name_for(Path(f"{last}.py")))
     similar = [each for each in list(sys.modules) if each.rpartition(".")[2] in spellings]

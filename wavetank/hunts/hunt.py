@@ -35,7 +35,7 @@ from wavetank.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioTurns
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.model.keyword_aliases import keyword_aliases, renamed_fields
+from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.same import Same
 from wavetank.model.values import frozen
 from wavetank.model.world import Model
@@ -119,7 +119,6 @@ class HuntProgress:
     learned: Corpus | None = None
 
 
-@renamed_fields
 @frozen
 class HuntResult:
     """Statistics and findings of a hunt.
@@ -141,7 +140,7 @@ class HuntResult:
     - ``reached``: coverage targets that some run reached. Those in neither list were impossible.
     """
 
-    layer: str = field(alias="model")
+    model: str
     seed: int
     budget: Budget
     defect: str | None
@@ -188,11 +187,6 @@ class HuntResult:
         if all(map(is_refinement, checked)) and not any(covered):
             return "the refinement check covered no step"
         return ""
-
-    @property
-    def model(self) -> str:
-        """The model's name."""
-        return self.layer
 
     @property
     def causes(self) -> tuple[Cause, ...]:

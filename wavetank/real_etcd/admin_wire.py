@@ -27,6 +27,7 @@ from wavetank.model.etcd.maintenance_requests import (
 from wavetank.model.etcd.member_requests import MemberAdd, MembersReply, Peer
 from wavetank.model.etcd.requests import Reply
 from wavetank.model.sorts import MemberId
+from wavetank.model.stored_names import stored_name
 
 _PERMISSIONS = ("read", "write", "readwrite")
 _ALARMS = ("", NOSPACE, CORRUPT)
@@ -60,7 +61,7 @@ def encode_admin_request(request: Any) -> Any:
             return pb.AlarmRequest(
                 action=action.upper(), memberID=member, alarm=_ALARMS.index(kind)
             )
-    kind = type(request).__name__
+    kind = stored_name(type(request))
     message = getattr(pb, f"{kind}Request", None) or getattr(pb, f"Auth{kind}Request")
     fields = asdict(request).items()
     return message(

@@ -27,6 +27,7 @@ from wavetank.model.etcd.requests import (
     Request,
 )
 from wavetank.model.etcd.watch_stream import WatchRequest, WatchResponse
+from wavetank.model.stored_names import stored_name
 from wavetank.real_etcd.wire import (
     decode_reply,
     decode_watch_response,
@@ -107,7 +108,7 @@ class EtcdClient:
         """
         if isinstance(request, Authenticate):
             self.token = ""
-        call = partial(self._method(type(request).__name__), timeout=self.timeout)
+        call = partial(self._method(stored_name(type(request))), timeout=self.timeout)
         encoded = encode_request(request)
         try:
             message = (

@@ -15,6 +15,7 @@ from typing import Any
 import attrs
 
 from wavetank.defects.bank import put_back
+from wavetank.model.stored_names import stored_name
 from wavetank.report.focus import current_evidence
 from wavetank.report.timeline import Step, Timeline
 from wavetank.traces.replay import defect_of
@@ -117,7 +118,7 @@ def to_itf(value: Any) -> Any:
         return {"#set": sorted(map(_key, value), key=json.dumps)}
     if isinstance(value, tuple | list):
         return [to_itf(item) for item in value]
-    return {"#unserializable": type(value).__name__}
+    return {"#unserializable": stored_name(type(value))}
 
 
 def _key(value: Any) -> Any:

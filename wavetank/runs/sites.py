@@ -7,6 +7,7 @@ from typing import Any
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.work import ASKING, Send
+from wavetank.model.stored_names import stored_name
 
 
 def site_of(plane: ControlPlane, send: Send) -> str:
@@ -16,4 +17,4 @@ def site_of(plane: ControlPlane, send: Send) -> str:
     request: Any = plane.processes[send.process].running[number].request
     kind = getattr(request, "kind", None) or getattr(getattr(request, "obj", None), "kind", "Pod")
     actor = "kubelet" if send.process.startswith(KUBELET) else send.process
-    return f"{actor}:{type(request).__name__}:{kind}"
+    return f"{actor}:{stored_name(type(request))}:{kind}"

@@ -26,6 +26,7 @@ from wavetank.model.api.objects import decode_object, encode_object, row_of
 from wavetank.model.api.rows import ROWS
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.stored_names import stored_name
 from wavetank.support.errors import BadInput, did_you_mean, short_repr
 
 _API_CLASSES = frozenset(row.cls for row in ROWS)
@@ -46,7 +47,7 @@ def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
             for f in attrs.fields(type(value))
             if f.init and not (terse and getattr(value, f.name) == _field_default(f))
         }
-        return {"kind": type(value).__name__, **data} if len(_union_classes(hint)) > 1 else data
+        return {"kind": stored_name(type(value)), **data} if len(_union_classes(hint)) > 1 else data
     if isinstance(value, Enum):
         return value.value
     if isinstance(value, FrozenMap):
@@ -208,7 +209,7 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
         return None
     classes = _union_classes(kind)
     if len(classes) > 1 and isinstance(data, dict):
-        names = {each.__name__: each for each in classes}
+        names = {stored_name(each): each for each in classes}
         name = data.get("kind")
         if name not in names:
             found = "the field is missing" if name is None else f"unknown {name!r}"

@@ -11,7 +11,6 @@ from typing import Any
 from attrs import field
 
 from wavetank.invariants.renamed import present_name
-from wavetank.model.keyword_aliases import renamed_fields
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
@@ -68,7 +67,6 @@ class MachineRecord:
     fair_time: bool = False
 
 
-@renamed_fields
 @frozen
 class Trace:
     """One run of a model from its initial state, and the violation that it shows.
@@ -94,7 +92,7 @@ class Trace:
       ``Pod default/web-1``.
     """
 
-    layer: str = field(alias="model")
+    model: str
     config: Any
     actions: tuple[Action, ...]
     invariant: str
@@ -114,11 +112,6 @@ class Trace:
     def __attrs_post_init__(self) -> None:
         if not self.is_own_check:
             object.__setattr__(self, "invariant", present_name(self.invariant))
-
-    @property
-    def model(self) -> str:
-        """The model's name."""
-        return self.layer
 
     @property
     def is_own_check(self) -> bool:

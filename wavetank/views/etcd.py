@@ -13,6 +13,7 @@ from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.watch import Cancelled, Progress
 from wavetank.model.etcd.watch_actions import OpenWatch, ReceiveWatch
 from wavetank.model.sorts import MemberId
+from wavetank.model.stored_names import stored_name
 from wavetank.model.world import Action
 from wavetank.views.etcd_events import EtcdEvents
 from wavetank.views.raft import (
@@ -71,7 +72,7 @@ def _server_facts(world: EtcdWorld, number: MemberId) -> tuple[Fact, ...]:
 
 
 def _format_value(value: Any) -> str:
-    return value if isinstance(value, str) else type(value).__name__
+    return value if isinstance(value, str) else stored_name(type(value))
 
 
 def _client_card(world: EtcdWorld, name: str) -> Card:

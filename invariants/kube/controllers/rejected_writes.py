@@ -27,6 +27,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 from wavetank.model.world import Action
 
@@ -63,7 +64,7 @@ class Rejections:
 
     def covers(self, request: Request) -> bool:
         """Return whether the request is such a write, whatever its body."""
-        return (self.verb, self.target) == (type(request).__name__, target_of(request))
+        return (self.verb, self.target) == (stored_name(type(request)), target_of(request))
 
 
 RejectionsByProcess = FrozenMap[ProcessName, tuple[Rejections, ...]]
@@ -130,7 +131,7 @@ def predictable_rejections(
     count = sum(each.count for each in kept if each.covers(request))
     inputs = _watched_kinds(after, name) if seen.response.code in OUTDATED else frozenset()
     latest = Rejections(
-        target_of(request), type(request).__name__, crashes, count + 1, inputs - {"Lease"}
+        target_of(request), stored_name(type(request)), crashes, count + 1, inputs - {"Lease"}
     )
     others = (each for each in kept if not each.covers(request))
     return rejections.set(name, (*others, latest)[-MAX_TARGETS:])

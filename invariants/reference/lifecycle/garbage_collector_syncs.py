@@ -21,6 +21,7 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.stored_names import stored_name
 from wavetank.model.world import Action
 
 
@@ -66,7 +67,7 @@ def gc_rereads_object_after_delete_conflict(
     if name not in attempts:
         return attempts
     due, cached = attempts[name]
-    sent = type(seen.request).__name__ if isinstance(seen, Answered) else "nothing"
+    sent = stored_name(type(seen.request)) if isinstance(seen, Answered) else "nothing"
     if due and sent != due:
         yield (
             f"{seen.sentence()}; expected the garbage collector's next request for this object to "

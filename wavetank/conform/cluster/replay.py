@@ -35,6 +35,7 @@ from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_1_34
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
+from wavetank.model.stored_names import stored_name
 from wavetank.model.world import Action, Model, Transition
 from wavetank.model.worlds.served import FOR_CLIENTS, served_layer
 from wavetank.model.worlds.served_cluster import complete_cluster
@@ -203,7 +204,7 @@ class _Cluster:
         if (send.process, number) in self.plane.server_of(send.process).handling:
             return True
         request = self.plane.processes[send.process].running[number].request
-        words = _REQUESTS.get(type(request).__name__, "get {}")
+        words = _REQUESTS.get(stored_name(type(request)), "get {}")
         return self._gate.lets_pass(words.format(target_of(request)[0]))
 
     def _go(self, action: Action, step: Transition[ControlPlane]) -> None:

@@ -40,6 +40,7 @@ from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Rep
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchProgress, WatchRequest
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
+from wavetank.model.stored_names import stored_name
 from wavetank.real_etcd.client import EtcdClient
 from wavetank.real_etcd.server import RealEtcd
 from wavetank.support.processes import free_ports
@@ -141,7 +142,7 @@ class SequenceComparison:
             self.model.wait(step.seconds)
             words = self.listening.waited(self.model.store)
         elif not self._is_passed_over(step):
-            self.compared[type(step).__name__] += 1
+            self.compared[stored_name(type(step))] += 1
             if not isinstance(step, WatchRequest):
                 late = self._heard(step) if isinstance(step, Compact) else None
                 return late or self._answers(self._addressed(step))
@@ -212,6 +213,6 @@ class SequenceComparison:
             if 0 <= model.ttl - real.ttl <= passed + 1:
                 return evolve(real, ttl=model.ttl)
         if isinstance(real, StatusReply) and isinstance(model, StatusReply):
-            own = UNPREDICTABLE_FIELDS[StatusReply.__name__]
+            own = UNPREDICTABLE_FIELDS[stored_name(StatusReply)]
             return evolve(real, **{name: getattr(model, name) for name in own})
         return real

@@ -20,11 +20,12 @@ from wavetank.conform.json_lines import read_json_lines
 from wavetank.model.etcd import auth_requests
 from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.watch_stream import WatchRequest
+from wavetank.model.stored_names import stored_name
 from wavetank.support.errors import BadInput
 from wavetank.traces.codec import from_json_data, to_json_data
 
 _STEPS = {
-    each.__name__: each
+    stored_name(each): each
     for each in (*get_args(Step), *vars(auth_requests).values())
     if isinstance(each, type) and issubclass(each, Step)
 }
@@ -51,12 +52,12 @@ def encode_exchange(
     step: Step, user: str, reply: Reply | None = None, code: str = ""
 ) -> dict[str, Any]:
     """Return a step and its reply, if it has one, as JSON data."""
-    request = {"ask": type(step).__name__, "with": to_json_data(step, terse=True), "user": user}
+    request = {"ask": stored_name(type(step)), "with": to_json_data(step, terse=True), "user": user}
     return {**request, "answer": reply and _encode_reply(reply, code)}
 
 
 def _encode_reply(reply: Reply, code: str) -> list[Any]:
-    name, fields = type(reply).__name__, to_json_data(reply, terse=True)
+    name, fields = stored_name(type(reply)), to_json_data(reply, terse=True)
     unknown = () if fields.get("ttl") == -1 else UNPREDICTABLE_FIELDS.get(name, ())
     return [code, name, {field: value for field, value in fields.items() if field not in unknown}]
 

@@ -36,6 +36,7 @@ from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.profile import prepared
 from wavetank.model.scheduler.queue import profile_for, queue_of
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.model.stored_names import stored_name
 from wavetank.support.errors import BadInput
 
 START_TIME = 1_800_000_000
@@ -164,7 +165,7 @@ def _verb_and_body(request: requests.Request) -> tuple[str, Any]:
         case requests.Delete(uid=uid):
             return "delete", merge_patch({}, {"metadata": {"uid": uid}})
         case _:
-            return type(request).__name__.lower(), {}
+            return stored_name(type(request)).lower(), {}
 
 
 def first_difference(scene: Any) -> str:

@@ -18,6 +18,7 @@ import attrs
 from wavetank.model.digest import digester
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.stored_names import stored_name
 from wavetank.traces.bounds import check_config
 from wavetank.traces.codec import from_json_data
 from wavetank.worlds import layer_named
@@ -158,7 +159,7 @@ def _encode(value: Any) -> bytes:
         return value
     if value is None or isinstance(value, bool):
         return {None: b"N", True: b"T", False: b"F"}[value]
-    name = type(value).__qualname__
+    name = stored_name(type(value))
     if isinstance(value, Enum | str):
         tag, text = (b"E", f"{name}.{value.name}") if isinstance(value, Enum) else (b"S", value)
         return b"%b%d:%b" % (tag, len(text.encode()), text.encode())
