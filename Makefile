@@ -14,7 +14,7 @@ NODE_CLIENT := build/node/node_modules/@kubernetes/client-node
 OPERATORS := build/operators
 PINS := requirements-dev.txt
 NEWEST_PYTHON := 3.15
-SAMPLE := tests/drivers/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
+SAMPLE := tests/stateful/test_hypothesis_releases.py tests/compat/test_hypothesis_modes.py \
   tests/packaging/test_dependencies.py tests/invariants/feasibility/test_deciders.py \
   traces/kube-B1-* traces/raft-R3-* traces/full-E2-*
 
@@ -65,7 +65,7 @@ docs: $(READY)  ## Generate docs/reference/
 mutants: $(READY)  ## Run mutation testing on the Kubernetes model (about 15 minutes)
 	$(BIN)/wavetank bench mutants --sample 600 --seed 2612 --timeout 4s --until-detected \
 	  --files model/apiserver model/controllers model/kubelet model/scheduler \
-	  --recordings tests/conform/recorded tests/conform/requests/recorded_1.20_and_1.34.jsonl.gz $(RECORDINGS)
+	  --recordings tests/selftest/conformance/recorded tests/selftest/conformance/requests/recorded_1.20_and_1.34.jsonl.gz $(RECORDINGS)
 
 check: $(READY)  ## Check formatting, lint, types and import directions
 	$(BIN)/ruff format --check .

@@ -75,4 +75,4 @@ nav:
       - CONTRIBUTING.md
       - docs/architecture.md
       - benchmarks/README.md
-      - tests/conform/recorded/README.md
+      - tests/selftest/conformance/recorded/README.md

@@ -14,11 +14,11 @@ setup(
     ],
     package_data={
         "": ["py.typed", "*.html", "*.css", "*.js", "*.yaml"],
-        "wavetank.compat": ["aliases.txt"],
-        "wavetank.defects": ["confirmations.csv"],
+        "wavetank.compat": ["aliases.txt", "members.txt"],
+        "wavetank.core.defects": ["confirmations.csv"],
         "wavetank.examples": ["**/*.py", "**/*.yaml"],
         "wavetank.invariants": ["renamed.txt"],
-        "wavetank.scenarios": ["seeds/*.jsonl", "seeds/real/*.jsonl"],
+        "wavetank.search.scenarios": ["seeds/*.jsonl", "seeds/real/*.jsonl"],
         "wavetank.saved": ["*.json"],
     },
 )

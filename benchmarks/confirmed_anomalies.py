@@ -13,12 +13,12 @@ import argparse
 import os
 from pathlib import Path
 
-from wavetank.defects.confirmations import CONFIRMATIONS_FILE, read_confirmations
-from wavetank.defects.defect import Anomaly
-from wavetank.real.confirm import Verdict, confirm
-from wavetank.real.releases import find_release
-from wavetank.traces.replay import defect_of
-from wavetank.traces.trace_file import read_trace
+from wavetank.core.defects.confirmations import CONFIRMATIONS_FILE, read_confirmations
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.traces.replay import defect_of
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.programs.kubernetes.confirm import Verdict, confirm
+from wavetank.programs.kubernetes.releases import find_release
 
 TRACES = Path(__file__).parent.parent / "traces"
 

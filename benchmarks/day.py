@@ -22,7 +22,9 @@ from attrs import frozen
 from side_by_side import SmallSteps
 
 from wavetank.cli import GC_THRESHOLD
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.api.meta import KubeObject, ObjectMeta
@@ -31,18 +33,16 @@ from wavetank.model.api.pod import pod_template
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
-from wavetank.model.cluster.calm import happenings
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
+from wavetank.model.cluster.recovery import happenings
 from wavetank.model.cluster.servers import Compact
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.cluster.work import CatchUp, Relist
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
-from wavetank.runs.run import Run
-from wavetank.worlds import layer_named
+from wavetank.model.interface import Action
 
 SERVICES, NODES, ROLLOUTS = 500, 200, 250
 REPLICAS = 3

@@ -12,17 +12,17 @@ from time import process_time
 
 from steps import STEPS, steps_a_second
 
-from wavetank.conform.etcd.differential import (
+from wavetank.core.extensions import invariants_for
+from wavetank.core.histories.jepsen import read_history
+from wavetank.core.models import layer_named
+from wavetank.invariants.histories.offline import check_linearizability
+from wavetank.programs.etcd.server import find_binary
+from wavetank.selftest.conformance.etcd.differential import (
     QUOTA_FLAG,
     run_random_sequences,
     start_etcd_with_client,
 )
-from wavetank.conform.etcd.releases import emulate_release
-from wavetank.extensions import invariants_for
-from wavetank.histories.jepsen import read_history
-from wavetank.invariants.histories.offline import check_linearizability
-from wavetank.real_etcd.server import find_binary
-from wavetank.worlds import layer_named
+from wavetank.selftest.conformance.etcd.releases import emulate_release
 
 PORCUPINE = 0.64 / 102
 """Porcupine's mean time in seconds on each of Jepsen's 102 histories, on a comparable machine."""

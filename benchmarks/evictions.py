@@ -14,8 +14,8 @@ from tempfile import TemporaryDirectory
 from time import process_time
 
 from side_by_side import main
-
 from tests.whatif.dumps import apart, budget, node, pods, spread
+
 from wavetank.manifests.dump import read_dump
 
 NODES, REPLICAS, DRAINED = 1000, 10, 15
@@ -35,7 +35,7 @@ def dump() -> str:
 def measure() -> dict[str, float]:
     warnings.simplefilter("ignore", DeprecationWarning)  # these names exist in every release
     load, running, events = (
-        import_module(f"wavetank.whatif.{name}") for name in ("load", "running", "events")
+        import_module(f"wavetank.checks.whatif.{name}") for name in ("load", "running", "events")
     )
     gc.set_threshold(200_000)
     with TemporaryDirectory() as folder:

@@ -12,13 +12,13 @@ import sys
 from time import process_time
 from typing import Any
 
-from wavetank.explore.bounds import build_search_problem
-from wavetank.explore.explore import explore
-from wavetank.explore.search import SearchLimits, SearchOptions, SearchResult
-from wavetank.explore.space import SAFETY_KINDS
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
 from wavetank.invariants.invariant import Kind
-from wavetank.model.worlds.raft import RAFT
+from wavetank.model.assembled.raft import RAFT
+from wavetank.search.explore.bounds import build_search_problem
+from wavetank.search.explore.explore import explore
+from wavetank.search.explore.search import SearchLimits, SearchOptions, SearchResult
+from wavetank.search.explore.space import SAFETY_KINDS
 
 TLC_LOADED, TLC_FREE = 1_650, 3_500
 """Distinct states per second of TLC on etcd-io/raft's specification, measured elsewhere."""

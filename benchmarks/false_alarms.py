@@ -20,14 +20,14 @@ from random import Random
 from attrs import evolve
 
 from wavetank.cli import GC_THRESHOLD
-from wavetank.hunts.hunt import HuntProgress
-from wavetank.hunts.request import HuntRequest
-from wavetank.hunts.scenario_runs import seed_slices
+from wavetank.core.traces.trace_file import save_trace
 from wavetank.invariants.checker import Checker
-from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import read_scenarios
-from wavetank.scenarios.shrink import simplest_outcome
-from wavetank.traces.trace_file import save_trace
+from wavetank.search.hunts.hunt import HuntProgress
+from wavetank.search.hunts.request import HuntRequest
+from wavetank.search.hunts.scenario_runs import seed_slices
+from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import read_scenarios
+from wavetank.search.scenarios.shrink import simplest_outcome
 
 SCENARIOS = "alarms.jsonl"
 SHRINK_SECONDS = 3

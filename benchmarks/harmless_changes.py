@@ -15,7 +15,7 @@ from importlib import import_module
 from pathlib import Path
 from time import process_time
 
-from wavetank.defects.bank import put_back
+from wavetank.core.defects.bank import put_back
 from wavetank.invariants.invariant import LEVELS
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))

@@ -15,9 +15,9 @@ from attrs import evolve
 from memory import resident_mib
 
 from wavetank.cli import GC_THRESHOLD
-from wavetank.hunts.budget import Budget
-from wavetank.hunts.hunt import HuntProgress
-from wavetank.hunts.request import HuntRequest
+from wavetank.search.hunts.budget import Budget
+from wavetank.search.hunts.hunt import HuntProgress
+from wavetank.search.hunts.request import HuntRequest
 
 REPORTS = 10
 MAX_FINDINGS = 100

@@ -16,13 +16,13 @@ from time import process_time
 from attrs import evolve
 from side_by_side import SmallSteps, main
 
-from wavetank.drivers.action_sampler import ActionSampler
-from wavetank.drivers.random_walk import run_episode
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import example_node, web_deployment
-from wavetank.runs.run import Run
-from wavetank.worlds import layer_named
+from wavetank.search.walks.action_sampler import ActionSampler
+from wavetank.search.walks.random_walk import run_episode
 
 DEPLOYMENTS = {11: 1, 28: 4, 112: 16, 448: 64}
 """Number of Deployments, by the approximate number of objects that they produce."""

@@ -31,10 +31,10 @@ def one_cluster() -> None:
 
 def many_clusters() -> None:
     """Run each of several random configurations once."""
-    from wavetank.extensions import invariants_for
+    from wavetank.core.extensions import invariants_for
+    from wavetank.core.models import layer_named, swarm_of
+    from wavetank.core.runs.run import Run
     from wavetank.invariants.checker import Checker
-    from wavetank.runs.run import Run
-    from wavetank.worlds import layer_named, swarm_of
 
     layer, draw, random = layer_named("kube"), swarm_of("kube"), Random(1)
     assert draw is not None
@@ -55,8 +55,8 @@ def measure() -> Mapping[str, float]:
     """Return the rate of each kind of work."""
     gc.set_threshold(200_000)  # as in a command
     began = process_time()
-    from wavetank.extensions import invariants_for
-    from wavetank.worlds import layer_named
+    from wavetank.core.extensions import invariants_for
+    from wavetank.core.models import layer_named
 
     invariants_for(layer_named("kube"))
     figures, steps = {"imports": 1 / (process_time() - began)}, SmallSteps()

@@ -10,9 +10,13 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from wavetank.mutants.campaign import MODEL_DIR, read_model_source, run_oracle_in_subprocess
-from wavetank.mutants.mutations import Mutation
-from wavetank.mutants.requests import MutationTestRequest
+from wavetank.selftest.mutants.campaign import (
+    MODEL_DIR,
+    read_model_source,
+    run_oracle_in_subprocess,
+)
+from wavetank.selftest.mutants.mutations import Mutation
+from wavetank.selftest.mutants.requests import MutationTestRequest
 
 
 def mistakes() -> Iterator[Mutation]:

@@ -29,7 +29,7 @@ def test_machine(monkeypatch: Any) -> None:
     """Search for one bug, in the pytest process."""
     from hypothesis import settings
 
-    from wavetank.runs.run import Run
+    from wavetank.core.runs.run import Run
     from wavetank.stateful import KubeMachine
 
     class Machine(KubeMachine):

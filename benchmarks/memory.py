@@ -6,10 +6,10 @@ import resource
 import sys
 from random import Random
 
-from wavetank.drivers.random_walk import generate_episodes
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
 from wavetank.invariants.checker import Checker
-from wavetank.worlds import layer_named
+from wavetank.search.walks.random_walk import generate_episodes
 
 STEPS = 1_000_000
 

@@ -12,11 +12,11 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.hunts.hunt import HuntOptions, hunt
-from wavetank.hunts.kill_table import build_benchmark_request
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.digest import digest
-from wavetank.runs.run import Run
+from wavetank.search.hunts.hunt import HuntOptions, hunt
+from wavetank.search.hunts.kill_table import build_benchmark_request
 
 
 def outcome_of(world: Any) -> str:

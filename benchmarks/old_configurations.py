@@ -22,20 +22,20 @@ from time import process_time
 
 from attrs import evolve
 
-from wavetank.defects.bank import defect_named
-from wavetank.explore.bounds import build_search_problem
-from wavetank.explore.explore import explore
-from wavetank.explore.space import SearchProblem
-from wavetank.extensions import invariant_named
+from wavetank.core.defects.bank import defect_named
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.raft import RAFT
 from wavetank.model.raft.group.administration import ChangeMember, ReplaceMember
 from wavetank.model.raft.group.chores import ApplyEntry, HearDisk, Sync
 from wavetank.model.raft.group.clocks import TimeOut
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.requests import Propose
-from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.run import Run
-from wavetank.traces.saving import save_traces
+from wavetank.search.explore.bounds import build_search_problem
+from wavetank.search.explore.explore import explore
+from wavetank.search.explore.space import SearchProblem
 
 CHANGES = {
     "single": ("spares=2 changes=2", (ChangeMember(1, "voter", 4), ChangeMember(1, "voter", 5))),

@@ -20,14 +20,14 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-from wavetank.real.component import CannotJudge
-from wavetank.real.findings import Judge
-from wavetank.real.invariants import real_checker
-from wavetank.real.releases import find_release
-from wavetank.real.trials import Trial, trial_of
-from wavetank.scenarios.seed_corpus import seed_with_id
-from wavetank.support.errors import BadInput
-from wavetank.worlds import model_named
+from wavetank.core.models import model_named
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.kubernetes.component import CannotJudge
+from wavetank.programs.kubernetes.findings import Judge
+from wavetank.programs.kubernetes.invariants import real_checker
+from wavetank.programs.kubernetes.releases import find_release
+from wavetank.programs.kubernetes.trials import Trial, trial_of
+from wavetank.search.scenarios.seed_corpus import seed_with_id
 
 KUBE = model_named("kube")
 PLAYS, NEEDED = 5, 3

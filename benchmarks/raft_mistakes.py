@@ -12,19 +12,19 @@ from pathlib import Path
 from random import Random
 from time import process_time
 
-from wavetank.mutants.import_hook import inject_mutation
-from wavetank.mutants.mutations import Mutation
+from wavetank.selftest.mutants.import_hook import inject_mutation
+from wavetank.selftest.mutants.mutations import Mutation
 
 HERE = Path(__file__).parent
 
 
 def seen_by(world: str, variant: str, seconds: float) -> str:
     """Return the time to the first violation and the invariant's name, or "survives"."""
-    from wavetank.defects.bank import defect_named
-    from wavetank.drivers.random_walk import generate_episodes
-    from wavetank.extensions import invariants_for
+    from wavetank.core.defects.bank import defect_named
+    from wavetank.core.extensions import invariants_for
+    from wavetank.core.models import layer_named, variants_of
     from wavetank.invariants.checker import Checker
-    from wavetank.worlds import layer_named, variants_of
+    from wavetank.search.walks.random_walk import generate_episodes
 
     layer = layer_named(world)
     checker = Checker.of(layer, invariants_for(layer))

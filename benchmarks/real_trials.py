@@ -23,15 +23,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from random import Random
 
-from wavetank.generation.devices import REAL_SUBJECTS
+from wavetank.core.models import model_named
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.real.component import CannotJudge, LacksFeature
-from wavetank.real.invariants import known_bug_of, real_checker
-from wavetank.real.releases import find_release
-from wavetank.real.run import RealRun
-from wavetank.real.trials import Trial, new_trial, play, subject_of, trial_of
-from wavetank.scenarios.seed_corpus import real_seeds, seed_with_id, shipped_seeds
-from wavetank.worlds import model_named
+from wavetank.programs.kubernetes.component import CannotJudge, LacksFeature
+from wavetank.programs.kubernetes.invariants import known_bug_of, real_checker
+from wavetank.programs.kubernetes.releases import find_release
+from wavetank.programs.kubernetes.run import RealRun
+from wavetank.programs.kubernetes.trials import Trial, new_trial, play, subject_of, trial_of
+from wavetank.search.generation.devices import REAL_SUBJECTS
+from wavetank.search.scenarios.seed_corpus import real_seeds, seed_with_id, shipped_seeds
 
 KUBE = model_named("kube")
 

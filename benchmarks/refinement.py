@@ -14,25 +14,25 @@ from random import Random
 
 from scripted_bugs import judge_script
 
-from wavetank.defects.bank import all_defects, put_back
-from wavetank.defects.defect import Anomaly
-from wavetank.drivers.walks import MultiConfigWalk
-from wavetank.extensions import invariants_for
-from wavetank.hunts.hunt import HuntOptions, hunt
-from wavetank.hunts.request import HuntRequest
-from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Kind
-from wavetank.invariants.proofs.language.interpreter import Execution
-from wavetank.proofs.refinement import (
+from wavetank.core.defects.bank import all_defects, put_back
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.proofs.refinement import (
     format_tally,
     is_refinement,
     refinement_invariants,
     take_tally,
     tally_run,
 )
-from wavetank.runs.run import Run
-from wavetank.traces.trace_file import read_trace
-from wavetank.worlds import layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.proofs.language.interpreter import Execution
+from wavetank.search.hunts.hunt import HuntOptions, hunt
+from wavetank.search.hunts.request import HuntRequest
+from wavetank.search.walks.multi_config_walk import MultiConfigWalk
 
 TRACES = Path(__file__).resolve().parent.parent / "traces"
 

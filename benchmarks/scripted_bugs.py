@@ -5,9 +5,9 @@
     python benchmarks/scripted_bugs.py --level all       against both levels
     python benchmarks/scripted_bugs.py --harm            search on from failed reference checks
 
-Each script in ``tests/defects/upstream/`` runs with its bug and on the clean model. Its actions are
-replayed under the invariants, and the recovery phase follows. The exit status is 1 if the clean
-model violates an invariant or is undecided.
+Each script in ``tests/core/defects/upstream/`` runs with its bug and on the clean model. Its
+actions are replayed under the invariants, and the recovery phase follows. The exit status is 1 if
+the clean model violates an invariant or is undecided.
 """
 
 import argparse
@@ -17,17 +17,17 @@ from importlib import import_module
 from pathlib import Path
 from unittest.mock import patch
 
-from wavetank.defects.bank import all_defects, put_back
-from wavetank.extensions import invariants_for
-from wavetank.hunts.harm import search_for_harm
+from wavetank.core.defects.bank import all_defects, put_back
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run, forget_initial_states
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Level
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Model
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run, forget_initial_states
-from wavetank.runs.shrink import shrink
-from wavetank.traces.record import build_trace
+from wavetank.model.interface import Model
+from wavetank.search.hunts.harm import search_for_harm
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
@@ -55,7 +55,7 @@ def record_script(name):
             yield small, done
 
     with patch.multiple(Model, step=noting_step, transitions=noting_transitions):
-        import_module(f"tests.defects.upstream.{name.lower()}").harm()
+        import_module(f"tests.core.defects.upstream.{name.lower()}").harm()
     return last[1], last[2]
 
 

@@ -15,7 +15,7 @@ from time import clock_gettime, pthread_getcpuclockid
 
 from side_by_side import main
 
-from wavetank.serve import Cluster, serving
+from wavetank.programs.serve import Cluster, serving
 
 NOTES = "/api/v1/namespaces/default/configmaps"
 PODS = "/api/v1/namespaces/default/pods"

@@ -15,15 +15,15 @@ from typing import Any
 
 from side_by_side import SmallSteps, main
 
-from wavetank.drivers.random_walk import generate_episodes
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.support.garbage_collection import GC_THRESHOLD
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
-from wavetank.model.world import Model
-from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import shipped_seeds
-from wavetank.support.garbage_collection import GC_THRESHOLD
-from wavetank.worlds import layer_named
+from wavetank.model.interface import Model
+from wavetank.search.scenarios.search import ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import shipped_seeds
+from wavetank.search.walks.random_walk import generate_episodes
 
 STEPS = {"raft": 6_000, "etcd": 3_000, "kube": 2_000, "full": 800}
 SEEDS = 4

@@ -62,12 +62,12 @@ def compare_readme(folder, release, seeds):
 
 def time_singles(folder, workloads, faults):
     from wavetank import KUBE, Restrictions, invariants_for
-    from wavetank.drivers.overhead import rare_collections
+    from wavetank.core.runs.run import Run
     from wavetank.invariants.checker import Checker
-    from wavetank.inventory.configuration import load_manifest_world
-    from wavetank.runs.run import Run
-    from wavetank.timelines.search import Stage, TimelineSearch
-    from wavetank.timelines.subject import Subject
+    from wavetank.manifests.inventory.configuration import load_manifest_world
+    from wavetank.search.timelines.search import Stage, TimelineSearch
+    from wavetank.search.timelines.subject import Subject
+    from wavetank.stateful.overhead import rare_collections
 
     path = folder / "app.yaml"
     path.write_text("---".join(WORKLOAD.replace("NAME", f"app{n}") for n in range(workloads)))

@@ -13,10 +13,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from time import process_time
 
-from tests.whatif.dumps import apart, ask, budget, disks, drawn, node, pods, spread, stateful
+from tests.checks.whatif.dumps import apart, ask, budget, disks, drawn, node, pods, spread, stateful
+from wavetank.checks.whatif.load import load_cluster
 from wavetank.cli import GC_THRESHOLD
 from wavetank.manifests.dump import read_dump
-from wavetank.whatif.load import load_cluster
 
 WORKLOADS = 300
 

@@ -29,8 +29,8 @@ from wavetank.invariants.evaluation import (
 from wavetank.invariants.invariant import Invariant, Kind, reject_private_reads
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Model, Transition
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Model, Transition
 
 if TYPE_CHECKING:
     from wavetank.invariants.deadlines.stopwatch import Stopwatch

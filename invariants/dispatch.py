@@ -24,8 +24,8 @@ from wavetank.invariants.step_diff import (
 )
 from wavetank.invariants.topics import Filtered, passes_filters, predicates_for, topic_getter
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 _CACHE_SIZE = 4096
 """Maximum number of step patterns for which the selection is cached."""

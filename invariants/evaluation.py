@@ -19,8 +19,8 @@ from wavetank.invariants.statements import (
 from wavetank.invariants.step_diff import StepDiff
 from wavetank.invariants.triggers import is_excused
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Observation
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Observation
 
 
 @frozen

@@ -274,7 +274,7 @@ _BUILTIN_PACKAGE_PREFIX = "wavetank.invariants."
 
 _COMPONENTS_WITH_SECONDS = ("kube", "network", "full")
 _COMPONENTS_ABOUT_MANIFESTS = ("operations", "traffic")
-_REFERENCE_PREFIXES = (f"{_BUILTIN_PACKAGE_PREFIX}reference.", "wavetank.proofs.")
+_REFERENCE_PREFIXES = (f"{_BUILTIN_PACKAGE_PREFIX}reference.", "wavetank.core.proofs.")
 _CUSTOM_PREFIX = f"{_BUILTIN_PACKAGE_PREFIX}own."
 
 _declared: dict[str, Invariant] = {}

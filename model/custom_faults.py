@@ -13,7 +13,7 @@ from typing import Any
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults, Strike, fault_rule
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import SMALL_STEPS_MOST, Action, Model, Observation, Rule, Transition
+from wavetank.model.interface import SMALL_STEPS_MOST, Action, Model, Observation, Rule, Transition
 
 _AMPLE = SMALL_STEPS_MOST + 1
 """A budget that one step cannot exhaust."""

@@ -14,8 +14,8 @@ from typing import Any, Protocol, TypeVar
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Rule, Steps, Transition
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Steps, Transition
 
 BUILT_IN_FAULTS = (
     *("break", "crash", "cut", "drop", "duplicate", "reorder", "stop leader", "tear"),

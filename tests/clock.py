@@ -3,8 +3,8 @@
 import signal
 import time
 
-from wavetank.support import deadlines
-from wavetank.support.deadlines import Clock, Usage
+from wavetank.core.support import deadlines
+from wavetank.core.support.deadlines import Clock, Usage
 
 HANG_SECONDS = 300
 """The timeout of a wait for an event. It only turns a hang into a failure."""

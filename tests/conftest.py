@@ -14,9 +14,9 @@ from tests.apart import Done, apart
 from tests.clock import HANG_SECONDS, ManualClock
 from tests.registries import restored_registries
 from wavetank.cli import GC_THRESHOLD, main
+from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.runs.step_failures import record_progress
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
-from wavetank.runs.run import forget_initial_states
-from wavetank.runs.step_failures import record_progress
 
 gc.set_threshold(GC_THRESHOLD)  # as in a command
 
@@ -29,11 +29,11 @@ collect_ignore = ["cli/regressions/project_with_a_model_package"]
 """A project of somebody else's, whose tests run elsewhere."""
 
 BUILT_IN_TIMEOUTS = (
-    "explore.delays.search.MAX_SHRINK_SECONDS",
-    "hunts.dask_pool.CONNECT_TIMEOUT_SECONDS",
-    "live.members.START_TIMEOUT",
-    "real_etcd.server.START_TIMEOUT",
-    "serve.connections.READ_TIMEOUT_S",
+    "search.explore.delays.search.MAX_SHRINK_SECONDS",
+    "search.hunts.dask_pool.CONNECT_TIMEOUT_SECONDS",
+    "selftest.etcd_faults.members.START_TIMEOUT",
+    "programs.etcd.server.START_TIMEOUT",
+    "programs.serve.connections.READ_TIMEOUT_S",
 )
 
 
@@ -50,9 +50,9 @@ def brief_hunts() -> Iterator[None]:
     same; commands in new processes do all of it.
     """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("wavetank.hunts.hunt.MAX_POLISH_STEPS", 0)
-        patch.setattr("wavetank.hunts.harm.TIMELINE_STEPS", 0)
-        patch.setattr("wavetank.hunts.harm.RANDOM_STEPS", 0)
+        patch.setattr("wavetank.search.hunts.hunt.MAX_POLISH_STEPS", 0)
+        patch.setattr("wavetank.search.hunts.harm.TIMELINE_STEPS", 0)
+        patch.setattr("wavetank.search.hunts.harm.RANDOM_STEPS", 0)
         yield
 
 
@@ -105,7 +105,7 @@ def fresh_initial_states() -> None:
 def clock(monkeypatch: pytest.MonkeyPatch) -> ManualClock:
     """Timers, deadlines and the hang detector run on a clock that only the test advances."""
     manual = ManualClock()
-    monkeypatch.setattr("wavetank.support.deadlines.clock", manual)
+    monkeypatch.setattr("wavetank.core.support.deadlines.clock", manual)
     return manual
 
 
@@ -119,7 +119,7 @@ def timed_steps(clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> ManualCl
 
     monkeypatch.setattr("time.monotonic", clock.now)
     monkeypatch.setattr("wavetank.invariants.feasibility.deadline.monotonic", clock.now)
-    monkeypatch.setattr("wavetank.runs.run.record_progress", record_step)
+    monkeypatch.setattr("wavetank.core.runs.run.record_progress", record_step)
     return clock
 
 

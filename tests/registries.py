@@ -11,12 +11,12 @@ from pathlib import Path
 from wavetank.manifests import adapters
 
 REGISTRIES = {
-    "wavetank.worlds": ("_worlds", "_world_locations", "_rules", "_controllers"),
-    "wavetank.extensions": ("_loaded", "_module_names"),
-    "wavetank.operators.mocks": ("_mocks",),
-    "wavetank.defects.bank": ("_user_defects",),
-    "wavetank.proofs.catalogue": ("_user_proofs",),
-    "wavetank.traces.machines": ("_machines",),
+    "wavetank.core.models": ("_worlds", "_world_locations", "_rules", "_controllers"),
+    "wavetank.core.extensions": ("_loaded", "_module_names"),
+    "wavetank.programs.operators.mocks": ("_mocks",),
+    "wavetank.core.defects.bank": ("_user_defects",),
+    "wavetank.core.proofs.catalogue": ("_user_proofs",),
+    "wavetank.core.traces.machines": ("_machines",),
     "wavetank.manifests.adapters": ("_adapters",),
     "wavetank.invariants.invariant": ("_declared",),
     "wavetank.invariants.own.tracking": ("_registered", "_periodic", "_singletons"),

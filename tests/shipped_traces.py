@@ -5,8 +5,8 @@ from functools import cache
 from pathlib import Path
 
 from tests.paths import ROOT
-from wavetank.support.errors import BadInput
-from wavetank.traces.trace_file import read_trace
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace_file import read_trace
 
 TRACES = ROOT / "traces"
 

@@ -39,21 +39,21 @@ from seed_growth import Grower, without_unused_edits
 from seed_mutants import omissions
 from seed_ranking import Entry, best_within, rank, times_reached
 
-from wavetank.conditions.goals import Goal
-from wavetank.conditions.recording import KUBERNETES_PACKAGES, record_conditions
-from wavetank.defects.bank import all_defects, put_back
-from wavetank.defects.defect import Defect
-from wavetank.drivers.overhead import rare_collections
-from wavetank.runs.step_failures import hang_watchdog
-from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import (
+from wavetank.core.conditions.goals import Goal
+from wavetank.core.conditions.recording import KUBERNETES_PACKAGES, record_conditions
+from wavetank.core.defects.bank import all_defects, put_back
+from wavetank.core.defects.defect import Defect
+from wavetank.core.runs.step_failures import hang_watchdog
+from wavetank.core.traces.trace_file import replace_file
+from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import (
     SECOND_TIER,
     SEEDS_FOLDER,
     Scenario,
     format_scenarios,
     seed_tiers,
 )
-from wavetank.traces.trace_file import replace_file
+from wavetank.stateful.overhead import rare_collections
 
 T = TypeVar("T")
 

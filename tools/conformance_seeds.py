@@ -12,12 +12,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.generation.draft import Manifest, manifest, merged, to_object
 from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.search.generation.draft import Manifest, manifest, merged, to_object
+from wavetank.search.scenarios.seed_corpus import Scenario
 
-RECORDED = Path(__file__).parents[1] / "tests" / "conform" / "recorded"
+RECORDED = Path(__file__).parents[1] / "tests/selftest/conformance/recorded"
 
 MAX_COMMANDS = 40
 """The length at which a script is cut off."""

@@ -8,7 +8,7 @@ import sys
 
 from cli_reference import ROOT, table, write_pages
 
-from wavetank.defects.bank import all_defects
+from wavetank.core.defects.bank import all_defects
 
 INTRODUCTION = """\
 # Detection times

@@ -7,10 +7,10 @@ from importlib import import_module
 
 from cli_reference import ROOT, table, write_pages
 
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.invariant import Invariant, Kind, Level
-from wavetank.support.discovery import subcomponent_of
-from wavetank.worlds import layer_named
 
 INTRODUCTION = """\
 # Kubernetes API guarantees

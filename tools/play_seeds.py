@@ -11,15 +11,15 @@ import time
 from contextlib import nullcontext
 from random import Random
 
-from wavetank.defects.bank import all_defects, put_back
-from wavetank.drivers.overhead import rare_collections
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.bank import all_defects, put_back
+from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.worlds.kube import KUBE
-from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, seed_tiers
+from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario, seed_tiers
+from wavetank.stateful.overhead import rare_collections
 
 
 def checked_search() -> ScenarioSearch:

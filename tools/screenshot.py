@@ -16,8 +16,8 @@ ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))
 
 from tests.report.browser import chromium  # noqa: E402
+from wavetank.core.traces.trace_file import read_trace  # noqa: E402
 from wavetank.report.page import write_page  # noqa: E402
-from wavetank.traces.trace_file import read_trace  # noqa: E402
 
 
 def main(arguments: list[str]) -> None:

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 import attrs
 
-from wavetank.conditions.recording import Probes
+from wavetank.core.conditions.recording import Probes
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.apiserver.requests import Get, List
@@ -23,9 +23,9 @@ from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileB
 from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.scenarios import combinations
-from wavetank.scenarios.phases import phase_of, phases_in
-from wavetank.scenarios.search import Outcome
+from wavetank.search.scenarios import combinations
+from wavetank.search.scenarios.phases import phase_of, phases_in
+from wavetank.search.scenarios.search import Outcome
 
 
 class Sort(IntEnum):

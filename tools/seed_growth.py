@@ -16,19 +16,19 @@ from attrs import evolve
 from seed_features import SORT_MASK, Recorder, Sort, feature, features_of
 from seed_ranking import Entry, worth
 
-from wavetank.conditions.recording import Probes
-from wavetank.extensions import invariants_for
-from wavetank.generation.choices import Recipe, Scalar
-from wavetank.generation.clusters import Cluster, build_cluster
-from wavetank.generation.control_plane import IDLE
+from wavetank.core.conditions.recording import Probes
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
-from wavetank.model.worlds.kube import KUBE
-from wavetank.real.trials import components_about
-from wavetank.runs.step_failures import small_steps_checked
-from wavetank.scenarios.combinations import VARIATION, is_feature, subject_of
-from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Branch, Scenario
+from wavetank.model.assembled.kube import KUBE
+from wavetank.programs.kubernetes.trials import components_about
+from wavetank.search.generation.choices import Recipe, Scalar
+from wavetank.search.generation.clusters import Cluster, build_cluster
+from wavetank.search.generation.control_plane import IDLE
+from wavetank.search.scenarios.combinations import VARIATION, is_feature, subject_of
+from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Branch, Scenario
 
 START_COST, BRANCH_COST, CHOICE_COST = 25, 10, 3
 ACTION_COSTS = {"apply": 3, "patch_object": 3, "issue_request": 10}

@@ -12,10 +12,10 @@ from pathlib import Path
 
 from seed_features import SORT_MASK, Sort
 
-from wavetank.conditions.goals import TRUTH, Goal
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
-from wavetank.mutants.mutations import Mutation, generate_mutations
+from wavetank.core.conditions.goals import TRUTH, Goal
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.selftest.mutants.mutations import Mutation, generate_mutations
 
 OMISSIONS = ("a guard is gone", "a condition is forgotten", "all are taken")
 

@@ -10,7 +10,7 @@ from itertools import chain
 from attrs import frozen
 from seed_features import SORT_MASK, WEIGHTS, Sort
 
-from wavetank.scenarios.seed_corpus import Branch, Scenario
+from wavetank.search.scenarios.seed_corpus import Branch, Scenario
 
 COMMON = 60
 """A feature of more seeds than this is reached anyway, and does not count in the ranking."""

@@ -13,7 +13,10 @@ ROOT = Path(__file__).resolve().parents[1]
 PUBLISHED = (
     *("README.md", "CHANGELOG.md", "UPGRADING.md", "CONTRIBUTING.md", "benchmarks/README.md"),
     *("docs/**/*.*", "examples/**/*.py", "examples/**/*.y*ml"),
-    *("tests/conform/recorded/README.md", "tests/conform/recorded/known_differences.yaml"),
+    *(
+        "tests/selftest/conformance/recorded/README.md",
+        "tests/selftest/conformance/recorded/known_differences.yaml",
+    ),
 )
 
 _FENCED_BLOCK = re.compile(r"(?ms)(^```.*?^```$)")

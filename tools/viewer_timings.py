@@ -21,11 +21,11 @@ from attrs import evolve
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from tests.report.browser import WINDOW, chromium
+from wavetank.core.models import layer_named
+from wavetank.core.traces.trace import Trace
 from wavetank.report.page import write_page
-from wavetank.traces.trace import Trace
-from wavetank.viewer.server import ViewerServer
-from wavetank.viewer.session import Session, empty_trace
-from wavetank.worlds import layer_named
+from wavetank.report.viewer.server import ViewerServer
+from wavetank.report.viewer.session import Session, empty_trace
 
 ACTIONS = 2000
 CLICKS = 40

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from wavetank.model.api.kind_names import QueryError as QueryError
     from wavetank.model.cluster.api_requests import Exchanged as Exchanged
     from wavetank.model.cluster.cluster import ControlPlane as ControlPlane
-    from wavetank.model.worlds.full_world import FullState as FullState
+    from wavetank.model.assembled.full_state import FullState as FullState
     from wavetank.model.raft.group.group import RaftGroup as RaftGroup
     from wavetank.model.etcd.cluster import EtcdState as EtcdState
     from wavetank.model.raft.node import Role as Role
@@ -51,15 +51,17 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.config import KubeConfig as KubeConfig
     from wavetank.model.raft.group.group import RaftConfig as RaftConfig
     from wavetank.model.etcd.cluster import EtcdConfig as EtcdConfig
-    from wavetank.model.worlds.full_world import FullConfig as FullConfig
+    from wavetank.model.assembled.full_state import FullConfig as FullConfig
     from wavetank.model.scheduler.config import SchedulerConfig as SchedulerConfig
     from wavetank.model.scheduler.config import ProfileConfig as ProfileConfig
-    from wavetank.model.worlds.network import NetworkConfig as NetworkConfig
+    from wavetank.model.assembled.network import NetworkConfig as NetworkConfig
     from wavetank.model.cluster.edits import ObjectPatch as ObjectPatch
     from wavetank.model.cluster.edits import ObjectDeletion as ObjectDeletion
     from wavetank.model.machines.behaviour import Behaviour as Behaviour
-    from wavetank.variants.restrictions import Restrictions as Restrictions
-    from wavetank.inventory.configuration import load_manifest_model as load_manifest_model
+    from wavetank.core.variants.restrictions import Restrictions as Restrictions
+    from wavetank.manifests.inventory.configuration import (
+        load_manifest_model as load_manifest_model,
+    )
 
     # Kubernetes objects
     from wavetank.model.api.pod import Pod as Pod
@@ -201,10 +203,10 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.containers import LoseReadiness as LoseReadiness
     from wavetank.model.cluster.containers import ContainerCrashes as ContainerCrashes
     from wavetank.model.cluster.work import Reconcile as Reconcile
-    from wavetank.model.worlds.action_aliases import CrashProcess as CrashProcess
-    from wavetank.model.worlds.action_aliases import RestartProcess as RestartProcess
-    from wavetank.model.worlds.action_aliases import CrashMember as CrashMember
-    from wavetank.model.worlds.action_aliases import RestartMember as RestartMember
+    from wavetank.model.assembled.action_aliases import CrashProcess as CrashProcess
+    from wavetank.model.assembled.action_aliases import RestartProcess as RestartProcess
+    from wavetank.model.assembled.action_aliases import CrashMember as CrashMember
+    from wavetank.model.assembled.action_aliases import RestartMember as RestartMember
     from wavetank.model.raft.group.clocks import TimeOut as TimeOut
     from wavetank.model.raft.group.requests import Propose as Propose
     from wavetank.model.raft.group.links import Deliver as Deliver
@@ -264,7 +266,7 @@ if TYPE_CHECKING:
 
     # Controllers
     from wavetank.model.client.controller import controller as controller
-    from wavetank.own import add_controller as add_controller
+    from wavetank.core.registration import add_controller as add_controller
     from wavetank.model.client.controller import Controller as Controller
     from wavetank.model.client.view import View as View
     from wavetank.model.client.controller import WatchEvent as WatchEvent
@@ -285,7 +287,7 @@ if TYPE_CHECKING:
     from wavetank.model.apiserver.requests import Bind as Bind
 
     # Scheduler plugins
-    from wavetank.own import add_plugin as add_plugin
+    from wavetank.core.registration import add_plugin as add_plugin
     from wavetank.model.scheduler.plugin import Plugin as Plugin
     from wavetank.model.scheduler.snapshot import NodeInfo as NodeInfo
     from wavetank.model.scheduler.snapshot import Snapshot as Snapshot
@@ -300,34 +302,34 @@ if TYPE_CHECKING:
     from wavetank.manifests.adapters import Replace as Replace
 
     # Faults, defects and models
-    from wavetank.own import add_rule as add_rule
+    from wavetank.core.registration import add_rule as add_rule
     from wavetank.model.faults import fault_rule as fault_rule
     from wavetank.model.faults import Faults as Faults
-    from wavetank.model.world import Action as Action
-    from wavetank.model.world import Rule as Rule
-    from wavetank.model.world import Row as Row
-    from wavetank.model.world import Schedule as Schedule
-    from wavetank.model.world import Steps as Steps
-    from wavetank.model.world import Transition as Transition
-    from wavetank.model.world import Observation as Observation
+    from wavetank.model.interface import Action as Action
+    from wavetank.model.interface import Rule as Rule
+    from wavetank.model.interface import Row as Row
+    from wavetank.model.interface import Schedule as Schedule
+    from wavetank.model.interface import Steps as Steps
+    from wavetank.model.interface import Transition as Transition
+    from wavetank.model.interface import Observation as Observation
     from wavetank.model.raft.group.group import founding_disk as founding_disk
-    from wavetank.own import add_defect as add_defect
-    from wavetank.defects.defect import Defect as Defect
-    from wavetank.defects.defect import Replacement as Replacement
-    from wavetank.defects.source_edit import SourceEdit as SourceEdit
-    from wavetank.own import add_model as add_model
-    from wavetank.model.world import Model as Model
-    from wavetank.model.world import Component as Component
+    from wavetank.core.registration import add_defect as add_defect
+    from wavetank.core.defects.defect import Defect as Defect
+    from wavetank.core.defects.defect import Replacement as Replacement
+    from wavetank.core.defects.source_edit import SourceEdit as SourceEdit
+    from wavetank.core.registration import add_model as add_model
+    from wavetank.model.interface import Model as Model
+    from wavetank.model.interface import Component as Component
     from wavetank.model.renaming import Symmetry as Symmetry
 
     # Display of custom models
-    from wavetank.views.scene import Scene as Scene
-    from wavetank.views.scene import Lane as Lane
-    from wavetank.views.scene import Card as Card
-    from wavetank.views.scene import Fact as Fact
-    from wavetank.views.scene import Arrow as Arrow
-    from wavetank.views.scene import Fate as Fate
-    from wavetank.views.scene import Standing as Standing
+    from wavetank.core.scene import Scene as Scene
+    from wavetank.core.scene import Lane as Lane
+    from wavetank.core.scene import Card as Card
+    from wavetank.core.scene import Fact as Fact
+    from wavetank.core.scene import Arrow as Arrow
+    from wavetank.core.scene import Fate as Fate
+    from wavetank.core.scene import Standing as Standing
 
     # Proofs
     from wavetank.invariants.proofs.language.system import Proof as Proof
@@ -341,58 +343,60 @@ if TYPE_CHECKING:
     from wavetank.invariants.proofs.language.logic import if_else as if_else
     from wavetank.invariants.proofs.language.logic import minimum as minimum
     from wavetank.invariants.proofs.language.logic import maximum as maximum
-    from wavetank.proofs.catalogue import add_proof as add_proof
-    from wavetank.proofs.prover import prove as prove
-    from wavetank.proofs.prover import ProofResult as ProofResult
-    from wavetank.proofs.refinement import refinement_invariants as refinement_invariants
+    from wavetank.core.proofs.catalogue import add_proof as add_proof
+    from wavetank.core.proofs.prover import prove as prove
+    from wavetank.core.proofs.prover import ProofResult as ProofResult
+    from wavetank.core.proofs.refinement import refinement_invariants as refinement_invariants
 
     # Simulations
-    from wavetank.hunts.hunt import hunt as hunt
-    from wavetank.hunts.budget import Budget as Budget
-    from wavetank.hunts.hunt import HuntResult as HuntResult
-    from wavetank.model.worlds.raft import RAFT as RAFT
-    from wavetank.model.worlds.etcd import ETCD as ETCD
-    from wavetank.model.worlds.kube import KUBE as KUBE
-    from wavetank.model.worlds.network import NETWORK as NETWORK
-    from wavetank.model.worlds.full import FULL as FULL
-    from wavetank.worlds import model_named as model_named
-    from wavetank.extensions import invariants_for as invariants_for
+    from wavetank.search.hunts.hunt import hunt as hunt
+    from wavetank.search.hunts.budget import Budget as Budget
+    from wavetank.search.hunts.hunt import HuntResult as HuntResult
+    from wavetank.model.assembled.raft import RAFT as RAFT
+    from wavetank.model.assembled.etcd import ETCD as ETCD
+    from wavetank.model.assembled.kube import KUBE as KUBE
+    from wavetank.model.assembled.network import NETWORK as NETWORK
+    from wavetank.model.assembled.full import FULL as FULL
+    from wavetank.core.models import model_named as model_named
+    from wavetank.core.extensions import invariants_for as invariants_for
     from wavetank.stateful.any_model import machine_for as machine_for
-    from wavetank.defects.bank import defect_named as defect_named
-    from wavetank.defects.bank import put_back as put_back
-    from wavetank.traces.trace import Trace as Trace
-    from wavetank.traces.trace_file import read_trace as read_trace
-    from wavetank.traces.trace_file import save_trace as save_trace
-    from wavetank.traces.replay import replay as replay
-    from wavetank.traces.replay import ReplayResult as ReplayResult
-    from wavetank.serve.cluster import serving as serving
-    from wavetank.operators.mocks import mock_http as mock_http
-    from wavetank.operators.mocks import mock_exec as mock_exec
-    from wavetank.operators.mocks import MockRequest as MockRequest
-    from wavetank.operators.mocks import MockCommand as MockCommand
-    from wavetank.serve.cluster import Cluster as Cluster
+    from wavetank.core.defects.bank import defect_named as defect_named
+    from wavetank.core.defects.bank import put_back as put_back
+    from wavetank.core.traces.trace import Trace as Trace
+    from wavetank.core.traces.trace_file import read_trace as read_trace
+    from wavetank.core.traces.trace_file import save_trace as save_trace
+    from wavetank.core.traces.replay import replay as replay
+    from wavetank.core.traces.replay import ReplayResult as ReplayResult
+    from wavetank.programs.serve.cluster import serving as serving
+    from wavetank.programs.operators.mocks import mock_http as mock_http
+    from wavetank.programs.operators.mocks import mock_exec as mock_exec
+    from wavetank.programs.operators.mocks import MockRequest as MockRequest
+    from wavetank.programs.operators.mocks import MockCommand as MockCommand
+    from wavetank.programs.serve.cluster import Cluster as Cluster
     from wavetank.checks.runner import check as check
     from wavetank.checks.runner import CheckResult as CheckResult
     from wavetank.checks.placement import place as place
     from wavetank.checks.placing.questions import Question as Question
-    from wavetank.support.errors import BadInput as BadInput
+    from wavetank.core.support.errors import BadInput as BadInput
 
     # API server rules and Raft state traces
     from wavetank.model.apiserver.admission.config import Admission as Admission
     from wavetank.model.apiserver.admission.config import plugins as plugins
     from wavetank.model.apiserver.apply import apply as apply
     from wavetank.model.apiserver.managed_fields import track_update as track_update
-    from wavetank.conform.raft_trace.record import Plan as Plan
-    from wavetank.conform.raft_trace.record import record as record
-    from wavetank.conform.raft_trace.write import as_lines as as_lines
+    from wavetank.selftest.conformance.raft_trace.record import Plan as Plan
+    from wavetank.selftest.conformance.raft_trace.record import record as record
+    from wavetank.selftest.conformance.raft_trace.write import as_lines as as_lines
 
     # Former names
-    from wavetank.model.world import Layer as Layer
+    from wavetank.model.interface import Layer as Layer
     from wavetank.model.etcd.cluster import EtcdWorld as EtcdWorld
-    from wavetank.model.worlds.full_world import FullWorld as FullWorld
-    from wavetank.own import add_world as add_world
-    from wavetank.worlds import layer_named as layer_named
-    from wavetank.inventory.configuration import load_manifest_world as load_manifest_world
+    from wavetank.model.assembled.full_state import FullWorld as FullWorld
+    from wavetank.core.registration import add_world as add_world
+    from wavetank.core.models import layer_named as layer_named
+    from wavetank.manifests.inventory.configuration import (
+        load_manifest_world as load_manifest_world,
+    )
 # isort: on
 
 

@@ -12,8 +12,8 @@ import argparse
 
 from benchmarks.real_defects import controllers, devices
 from benchmarks.real_defects.cluster import Case, Cluster
-from wavetank.conform.kubernetes.record.real_server import run_api_server
-from wavetank.real.releases import find_release
+from wavetank.programs.kubernetes.releases import find_release
+from wavetank.selftest.conformance.kubernetes.record.real_server import run_api_server
 
 CASES: dict[str, Case] = {
     each.__name__.replace("_", "-"): each for each in (*controllers.CASES, *devices.CASES)

@@ -16,12 +16,15 @@ from tempfile import TemporaryDirectory
 from threading import Lock
 from typing import Any, Self
 
-from wavetank.conform.cluster.proxy import GateProxy
-from wavetank.conform.kubernetes.record.real_server import RealApiServer, serve_in_thread
-from wavetank.conform.recorder import component
+from wavetank.core.support.processes import Process
 from wavetank.model.api.rows import KINDS
-from wavetank.real.releases import Release
-from wavetank.support.processes import Process
+from wavetank.programs.kubernetes.releases import Release
+from wavetank.selftest.conformance.cluster.proxy import GateProxy
+from wavetank.selftest.conformance.kubernetes.record.real_server import (
+    RealApiServer,
+    serve_in_thread,
+)
+from wavetank.selftest.conformance.recorder import component
 
 REACTION_SECONDS, STALL_SECONDS, TIMEOUT_SECONDS = 3, 30, 90
 

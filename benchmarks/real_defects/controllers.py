@@ -8,9 +8,9 @@ from typing import Any
 
 from benchmarks.real_defects.cluster import POD_SPEC, Cluster, name_of, pause, stays, wait_for
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.operators.process.clock import GO_VARIABLES
-from wavetank.operators.process.group import ProcessGroup
-from wavetank.real.programs import command_for
+from wavetank.programs.kubernetes.programs import command_for
+from wavetank.programs.operators.process.clock import GO_VARIABLES
+from wavetank.programs.operators.process.group import ProcessGroup
 
 WEB = {"app": "web"}
 SELECTOR = {"selector": {"matchLabels": WEB}}

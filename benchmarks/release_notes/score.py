@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 from unittest.mock import patch
 
-if TYPE_CHECKING:  # wavetank is imported late, from the chosen checkout
+if TYPE_CHECKING:  # wavetank is imported late, from the chosen checkout, by released paths
     from wavetank.defects.defect import Defect
 
 SCRIPT = Path(__file__).resolve()
@@ -140,7 +140,7 @@ def parse_arguments() -> tuple[argparse.Namespace, list[Path]]:
         parser.error(f"{options.folder}: no bugs; expected files such as u12345.py")
     if unknown := [each for each in options.ids if each not in bugs]:
         parser.error(f"{options.folder}: no file for {', '.join(unknown)}")
-    if not (options.checkout / "wavetank" / "hunts").is_dir():
+    if not (options.checkout / "wavetank" / "__init__.py").is_file():
         parser.error(f"--checkout {options.checkout}: expected a checkout of wavetank")
     if options.overrides and not options.overrides.is_dir():
         parser.error(f"--overrides {options.overrides}: no such directory")

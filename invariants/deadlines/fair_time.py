@@ -16,8 +16,8 @@ from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Model
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Model
 
 MAX_ELECTION_ROUNDS = 12
 """Number of rounds that a replicated etcd gets to elect a leader before time passes."""

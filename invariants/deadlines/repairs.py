@@ -10,7 +10,7 @@ from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
 from wavetank.model.cluster.work import Restart
-from wavetank.model.world import Action, Model
+from wavetank.model.interface import Action, Model
 
 _RAFT_REPAIRS = ("raft.restart", "raft.heal")
 

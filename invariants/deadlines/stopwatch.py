@@ -18,8 +18,8 @@ from wavetank.invariants.evaluation import (
     without_excused,
 )
 from wavetank.invariants.invariant import Invariant
+from wavetank.model.interface import Action, Model
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Model
 
 _FAIR_TIME = "fair time"
 """The key of the :class:`FairTime` among the monitors. No function has such a name."""

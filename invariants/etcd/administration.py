@@ -21,7 +21,7 @@ from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
 from wavetank.model.etcd.requests import Refused
 from wavetank.model.etcd.snapshot_actions import works_behind
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition("etcd", source="etcd documentation: runtime reconfiguration", sees=(Executed,))

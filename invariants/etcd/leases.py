@@ -31,8 +31,8 @@ from wavetank.model.etcd.observed import Executed, Invoked, Returned, SecondPass
 from wavetank.model.etcd.requests import DeleteRangeReply, Refused, Reply, Txn, TxnReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.raft.group.observed import BecameLeader
-from wavetank.model.world import Observation
 
 EXPIRY_SLACK_SECONDS = 1
 """Seconds by which a lease may expire late: the election timeout that a new leader adds."""

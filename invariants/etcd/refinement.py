@@ -26,8 +26,8 @@ from wavetank.model.etcd.hosting import backend_of, server_of
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.requests import Refused, Reply
+from wavetank.model.interface import Action
 from wavetank.model.same import once
-from wavetank.model.world import Action
 
 
 @frozen

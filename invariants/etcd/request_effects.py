@@ -39,8 +39,8 @@ from wavetank.model.etcd.requests import (
     Request,
     Txn,
 )
+from wavetank.model.interface import Action
 from wavetank.model.raft.node import ReadOnly
-from wavetank.model.world import Action
 
 AuthFact = tuple[str, ...]
 

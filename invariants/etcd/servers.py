@@ -19,7 +19,7 @@ from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.hosting import backend_of, newest_configuration, server_of
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def members_of(world: EtcdWorld) -> Members:

@@ -31,7 +31,7 @@ from wavetank.model.etcd.requests import Request
 from wavetank.model.etcd.watch import has_lost_history
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Observation
+from wavetank.model.interface import Observation
 
 WATCH_GUARANTEES = "etcd Watch API guarantees"
 

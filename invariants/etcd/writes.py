@@ -17,10 +17,10 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed, Returned
 from wavetank.model.etcd.requests import Put, Refused, Reply, Txn, TxnReply
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.observed import Committed, Restarted, Restored
 from wavetank.model.sorts import Index, MemberId
-from wavetank.model.world import Action
 
 IndexesByRequest = FrozenMap[str, tuple[int, ...]]
 

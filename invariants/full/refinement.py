@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.etcd.servers import stores_to_converge
 from wavetank.invariants.invariant import eventually
-from wavetank.model.worlds.full_world import FullWorld
+from wavetank.model.assembled.full_state import FullWorld
 
 
 @eventually(

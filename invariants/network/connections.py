@@ -17,8 +17,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Continued
-from wavetank.model.world import Action
 
 
 @transition(

@@ -20,8 +20,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.wire import thaw
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Called, Requested
-from wavetank.model.world import Action
 
 SOURCE = "Kubernetes documentation: Network Policies"
 NAME_LABEL = "kubernetes.io/metadata.name"

@@ -28,10 +28,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.observed import RulesWritten
 from wavetank.model.services.outcome import ANSWERED, Requested
 from wavetank.model.sorts import Moment
-from wavetank.model.world import Action
 
 PodUidsByService = FrozenMap[str, frozenset[str]]
 """The UIDs of all pods that each Service has ever selected, by Service key."""

@@ -37,9 +37,9 @@ from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.services.cluster_dns import CLUSTER_DNS, looked_up
 from wavetank.model.services.outcome import ANSWERED, Requested
-from wavetank.model.world import Action
 
 ROUNDS_PER_MINUTE = 6
 """Rounds in one simulated minute, enough for a small cluster to converge."""

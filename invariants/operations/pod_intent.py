@@ -24,8 +24,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine
-from wavetank.model.world import Action
 
 SIGKILL_EXIT_CODE = 137
 

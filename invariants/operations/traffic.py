@@ -21,8 +21,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Requested
-from wavetank.model.world import Action
 
 
 @transition(

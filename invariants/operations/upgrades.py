@@ -33,9 +33,9 @@ from wavetank.model.apiserver.requests import Create, Delete, Get, target_of
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
 from wavetank.model.services.ingress import ways_of
-from wavetank.model.world import Action
 
 STALLS_SUFFIX = "does not finish its rollout"
 """The end of the first evidence message for a workload whose rollout stalls."""

@@ -22,8 +22,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.container import EXIT_CODES, HANGS
-from wavetank.model.world import Action
 
 CRON_JOB_OBSERVATION_SECONDS = 330
 """Seconds for which a CronJob that runs every minute is observed before it is checked."""

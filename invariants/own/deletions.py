@@ -21,7 +21,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 FOREIGN_FINALIZER = "example.org/of-somebody-else"
 

@@ -15,7 +15,7 @@ from wavetank.model.api.structural.reading import read
 from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition("kube", source=PRUNING_SOURCE, sees=(Asked,))

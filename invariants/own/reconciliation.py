@@ -54,9 +54,9 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.same import once
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 MAX_CONSECUTIVE_WRITES = 8
 """Number of consecutive writes to one object, with no other change, that counts as a hot loop."""

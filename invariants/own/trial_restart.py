@@ -9,6 +9,7 @@ from __future__ import annotations
 from functools import lru_cache
 
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
+from wavetank.model.assembled.kube import kube_layer
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -16,11 +17,10 @@ from wavetank.model.cluster.processes import crash, start_process, with_process
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Model
 from wavetank.model.program import ProgramError
 from wavetank.model.same import Same
 from wavetank.model.values import frozen
-from wavetank.model.world import Model
-from wavetank.model.worlds.kube import kube_layer
 
 MAX_QUEUE_PASSES = 8
 """Maximum number of passes over the work queue. The controller's own writes refill it."""

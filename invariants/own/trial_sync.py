@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 
+from wavetank.model.assembled.kube import STOCK, cast_of
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.cluster import handling, processes
@@ -15,7 +16,6 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.program import ProgramError
 from wavetank.model.sorts import ProcessName
-from wavetank.model.worlds.kube import STOCK, cast_of
 
 MAX_REQUESTS = 50
 """Maximum number of requests that a trial sends in search of a write."""

@@ -11,6 +11,7 @@ from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.quorums import has_entry
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.raft.group.observed import (
     Applied,
     BecameLeader,
@@ -21,7 +22,6 @@ from wavetank.model.raft.group.observed import (
 )
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.sorts import Index, MemberId, Term
-from wavetank.model.world import Observation
 
 NO_ENTRIES: FrozenMap[Index, Entry] = FrozenMap()
 

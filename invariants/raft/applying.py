@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.quorums import Members, members_of
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.observed import Applied
-from wavetank.model.world import Action
 
 
 @transition("raft", source="Raft paper, sections 7 and 8", reads=members_of, sees=(Applied,))

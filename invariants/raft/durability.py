@@ -16,10 +16,10 @@ from wavetank.invariants.raft.quorums import (
     members_of,
     nodes_of,
 )
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.observed import Promised
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import Role
-from wavetank.model.world import Action
 
 
 @transition(

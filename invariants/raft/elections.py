@@ -20,13 +20,13 @@ from wavetank.invariants.raft.quorums import (
     members_of,
 )
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Observation
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import BecameLeader, Promised
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.sorts import Ascending, MemberId, Term
-from wavetank.model.world import Action, Observation
 
 
 @always("raft", source="Raft paper, figure 3 and section 5.2", reads=members_of)

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.raft.inputs import input_invariant, sent_messages
 from wavetank.invariants.raft.quorums import Members, has_entry, members_of
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.observed import Restored
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
-from wavetank.model.world import Action
 
 
 @input_invariant(Type.APP, Type.SNAP, source="Raft paper, figure 2: AppendEntries; figure 13")

@@ -11,10 +11,10 @@ from functools import wraps
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.raft.quorums import Members, members_of
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node, Role
-from wavetank.model.world import Action
 
 InputCheck = Callable[[Node, Message, Node], Iterator[str]]
 

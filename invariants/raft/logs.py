@@ -14,11 +14,11 @@ from wavetank.invariants.raft.quorums import (
     diverging_pairs,
     members_of,
 )
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import Log, shared_by
 from wavetank.model.raft.node import NONE, Node, Role, Stable
 from wavetank.model.sorts import Index, MemberId
-from wavetank.model.world import Action
 
 
 def _first_mismatch(left: Log, right: Log) -> Index | None:

@@ -10,6 +10,7 @@ from attrs import frozen
 from wavetank.invariants.invariant import history
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.raft.group.observed import (
     BecameLeader,
     Committed,
@@ -18,7 +19,6 @@ from wavetank.model.raft.group.observed import (
     ReadInvoked,
 )
 from wavetank.model.raft.message import MessageType
-from wavetank.model.world import Observation
 
 READ_OBSERVATIONS = (BecameLeader, Committed, ReadInvoked, ReadConfirmed)
 READ_REQUEST_TYPE = MessageType.READ_INDEX

@@ -14,7 +14,7 @@ from wavetank.invariants.kube.oracle.public_facts import sent_to_api_servers
 from wavetank.model.api.access import User
 from wavetank.model.cluster.clients import Call, Responded
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _KINDS = ("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding")
 _VERBS = {

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import LeftAlone
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition("served", source="general rule: only the leader reconciles", sees=(LeftAlone,))

@@ -30,7 +30,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR, LeftAlone, MockStateRecorded
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 CreatedByUid = FrozenMap[str, str]
 """The kind and key of each object that the operator has created, by UID."""

@@ -37,7 +37,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR, USER, LeftAlone
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 Names = frozenset[str]
 

@@ -15,10 +15,10 @@ from attrs import field
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client.candidacy import Candidacy
 from wavetank.model.digest import digest
+from wavetank.model.interface import Observation
 from wavetank.model.machines.commands import MachineCommand
 from wavetank.model.program import Program
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 
 @frozen

@@ -10,9 +10,9 @@ from attrs import field
 from wavetank.model.apiserver.requests import Request, Response, describe
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
+from wavetank.model.interface import Observation
 from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 
 @frozen

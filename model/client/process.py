@@ -47,6 +47,7 @@ from wavetank.model.client.observed import Answered, Asked, OfElection, Reconcil
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.machines.commands import Inspect, MachineCommand, perform
 from wavetank.model.machines.machine import Machine
 from wavetank.model.program import (
@@ -61,7 +62,6 @@ from wavetank.model.program import (
 )
 from wavetank.model.sorts import Moment, ProcessName, Revision
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 ASKED_MOST = 10_000
 """Maximum number of consecutive local operations before a program counts as non-terminating."""

@@ -27,9 +27,9 @@ from wavetank.model.cluster.edits import ApiRequest
 from wavetank.model.cluster.users import is_permitted
 from wavetank.model.domains import OpenDomain
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import begin
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Observation, Rule, Transition
 
 _ADMISSION = Admission((*DEFAULT, EPHEMERAL_CLAIMS, RULE_COMPILATION))
 

@@ -15,6 +15,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.traffic import CHANCES, Moved, asked_for, delivered, forwarded, peer_in
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.machines.forwarding import Backend, destination
 from wavetank.model.same import once
 from wavetank.model.services.cluster_dns import CLUSTER_DNS, looked_up
@@ -23,7 +24,6 @@ from wavetank.model.services.policy import find_dns_denial
 from wavetank.model.services.resolver import search_domains, service_queries, why_not_cluster_dns
 from wavetank.model.sorts import ObjectKey
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 
 @frozen

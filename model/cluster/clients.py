@@ -40,10 +40,10 @@ from wavetank.model.cluster.processes import with_process
 from wavetank.model.cluster.webhook_trials import tried
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import Program, begin, program
 from wavetank.model.sorts import Revision
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Observation, Rule, Transition
 
 Moved = Transition[ControlPlane]
 

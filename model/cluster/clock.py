@@ -15,10 +15,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.leadership import end_late_leaders, next_tries
 from wavetank.model.cluster.processes import wake
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.life import next_end
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 PASSING = (10, 60, 310)
 """Time steps in seconds, sized for a heartbeat, a grace period and an expectation timeout."""

@@ -16,7 +16,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Observation
+from wavetank.model.interface import Observation
 
 if TYPE_CHECKING:
     from wavetank.model.apiserver.http import HttpRequest

@@ -15,13 +15,13 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import CHANCES, Ask, ask, asked_for, door_now, why_not_ask
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.services.outcome import ANSWERED, LOST, Continued, Outcome, Requested, who
 from wavetank.model.sorts import NodeName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]
 

@@ -20,13 +20,13 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.container import ContainerRun, ended, stage_of
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.same import once
 from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]
 

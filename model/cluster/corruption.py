@@ -22,8 +22,8 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 TIES = ("labels", "match_labels", "selector", "owner_references", "node_name", "replicas")
 """The fields that can be corrupted, including everything nested in them."""

@@ -21,9 +21,9 @@ from wavetank.model.cluster.kubectl import send_request
 from wavetank.model.cluster.users import Wish, Wished, wish_rule
 from wavetank.model.domains import OpenDomain
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Rule
 from wavetank.model.sorts import ObjectKey
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule
 
 Edit = ObjectPatch | ObjectDeletion
 

@@ -20,7 +20,7 @@ from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.controllers.binding import BINDER, NO_VOLUME, WAITS_FOR_CONSUMER
-from wavetank.model.world import Observation
+from wavetank.model.interface import Observation
 
 NORMAL, WARNING = "Normal", "Warning"
 

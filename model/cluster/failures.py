@@ -19,12 +19,12 @@ from wavetank.model.cluster.programs import OfProgram, request_of
 from wavetank.model.cluster.work import ASKING
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.kubelet.resize import checkpointed
 from wavetank.model.machines.observed import PodStopped
 from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]

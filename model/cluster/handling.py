@@ -20,9 +20,9 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.commit import moved_on
 from wavetank.model.cluster.processes import crash, hear, reply
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Transition
 from wavetank.model.program import Finished, begin
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Transition
 
 Moved = Transition[ControlPlane]
 

@@ -15,9 +15,9 @@ from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Transition
 from wavetank.model.same import recent
 from wavetank.model.sorts import ObjectKey, ProcessName
-from wavetank.model.world import Transition
 
 SHARED_CACHES = 256
 """Number of recent cache updates that are remembered.

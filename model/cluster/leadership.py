@@ -22,9 +22,9 @@ from wavetank.model.cluster.observed import StoppedLeading
 from wavetank.model.cluster.processes import spawn, start_process, with_process
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Observation, Rule, Transition
 
 Moved = Transition[ControlPlane]
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from wavetank.model.apiserver.requests import Request
+from wavetank.model.interface import Observation
 from wavetank.model.sorts import Moment, NodeName, ObjectKey, ProcessName, Revision, Uid
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 if TYPE_CHECKING:
     from wavetank.model.apiserver.http import HttpRequest

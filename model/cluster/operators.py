@@ -12,8 +12,8 @@ from __future__ import annotations
 from attrs import asdict, fields
 
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Observation, Rule, Transition
 
 OPERATOR = "operator"
 """The operator's client name."""

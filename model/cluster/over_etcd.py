@@ -27,9 +27,9 @@ from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.requests import Range, RangeReply, Refused, Reply, Txn, prefixed
 from wavetank.model.etcd.watch import Cancelled, Progress
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Observation, Transition
 from wavetank.model.program import Finished, Waiting, resume
 from wavetank.model.sorts import MemberId, ProcessName
-from wavetank.model.world import Observation, Transition
 
 Moved = Transition[ControlPlane]
 Seen = tuple[Observation, ...]

@@ -18,9 +18,9 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.informers import disconnect, relist
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.life import lived_until
-from wavetank.model.world import Observation, Transition
 
 Moved = Transition[ControlPlane]
 Seen = tuple[Observation, ...]

@@ -33,9 +33,9 @@ from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.controllers.new_replica_set import HASH_LABEL, REVISION
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.sorts import ObjectKey
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]

@@ -16,10 +16,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import OfProcess
 from wavetank.model.cluster.handling import end_process
 from wavetank.model.cluster.processes import spawn
+from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Observation, Rule, Transition
 
 Moved = Transition[ControlPlane]
 

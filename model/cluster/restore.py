@@ -14,8 +14,8 @@ from wavetank.model.etcd.requests import Range
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 AGES = (1, 2, 3, 4, 6, 8, 16, 32)
 """The possible ages of a snapshot, in number of writes."""

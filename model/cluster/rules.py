@@ -17,7 +17,7 @@ from wavetank.model.cluster.stalls import stall_rules
 from wavetank.model.cluster.suspension import suspension_rules
 from wavetank.model.cluster.users import user_rules
 from wavetank.model.cluster.work import work_rules
-from wavetank.model.world import Row
+from wavetank.model.interface import Row
 
 
 def plane_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:

@@ -19,9 +19,9 @@ from wavetank.model.cluster.handling import GONE, with_handling
 from wavetank.model.cluster.informers import disconnect
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]

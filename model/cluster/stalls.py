@@ -11,8 +11,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.servers import OfApiServer
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Rule, Transition
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule, Transition
 
 Moved = Transition[ControlPlane]
 

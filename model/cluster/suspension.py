@@ -18,10 +18,10 @@ from wavetank.model.cluster.programs import OfProgram, Programs, request_of
 from wavetank.model.cluster.work import Send, why_not_send
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Rule, Transition
 from wavetank.model.program import Waiting
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule, Transition
 
 SUSPEND_HANDLER = "suspend handler"
 """The name of the fault's budget."""

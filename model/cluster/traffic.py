@@ -24,6 +24,7 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import AT_NODES, Backend, chosen, destination
@@ -50,7 +51,6 @@ from wavetank.model.services.policy import (
 )
 from wavetank.model.sorts import NodeName, ObjectKey
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]

@@ -41,10 +41,10 @@ from wavetank.model.cluster.processes import spawn
 from wavetank.model.cluster.start import add_node
 from wavetank.model.cluster.suspension import may_suspend
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.same import once, recent
 from wavetank.model.sorts import NodeName, ObjectKey
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 
 def called(workload: str) -> str:

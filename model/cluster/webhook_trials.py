@@ -7,9 +7,9 @@ from wavetank.model.apiserver.asks import AskOfItself
 from wavetank.model.apiserver.atomic import Handled, ask_itself
 from wavetank.model.apiserver.watch_cache import WatchCache
 from wavetank.model.etcd.mvcc import Store
+from wavetank.model.interface import Observation
 from wavetank.model.program import Waiting, resume
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 
 @frozen

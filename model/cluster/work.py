@@ -24,10 +24,10 @@ from wavetank.model.cluster.processes import hear, reconcile, start_process
 from wavetank.model.cluster.programs import OfProgram, Programs, request_of
 from wavetank.model.cluster.servers import follow_etcd, may_follow
 from wavetank.model.domains import OpenDomain
+from wavetank.model.interface import Action, Row, Rule, Schedule, Steps, Transition
 from wavetank.model.scheduler.memory import Memory as SchedulerMemory
 from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Row, Rule, Schedule, Steps, Transition
 
 Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]

@@ -19,9 +19,9 @@ from wavetank.model.etcd.snapshot_actions import (
 )
 from wavetank.model.etcd.watch_actions import WATCH_RULES
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Row, Rule, Transition
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Row, Rule, Transition
 
 
 @frozen

@@ -15,10 +15,10 @@ from wavetank.model.etcd.requests import Refused, Reply, Request
 from wavetank.model.etcd.watch import Cancelled, Response, Watch, fill_stream
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Transition
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId, Revision
 from wavetank.model.values import frozen
-from wavetank.model.world import Transition
 
 FIRST = MemberId(1)
 """The default server for client requests. This implementation has only one server."""

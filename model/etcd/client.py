@@ -16,9 +16,9 @@ from wavetank.model.etcd.requests import Reply, Request
 from wavetank.model.etcd.watch import Response
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Transition
 from wavetank.model.sorts import MemberId, Revision
 from wavetank.model.values import frozen
-from wavetank.model.world import Transition
 
 
 @frozen

@@ -18,10 +18,10 @@ from wavetank.model.etcd.requests import Compare, DeleteRange, Range, Request, T
 from wavetank.model.etcd.wishes import DESCRIPTIONS, WISHES, About
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId, Revision
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
 Moved = Transition[EtcdWorld]
 ALL = ""

@@ -35,12 +35,12 @@ from wavetank.model.etcd.serving import serve
 from wavetank.model.etcd.watch import Cancelled, Progress, Response, Watch, start_position
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation, Transition
 from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
 from wavetank.model.raft.group.group import RaftGroup, start_group
 from wavetank.model.raft.node import NONE, Node
 from wavetank.model.sorts import MemberId, Revision
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation, Transition
 
 Moved = Transition["EtcdWorld"]
 

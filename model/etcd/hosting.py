@@ -12,13 +12,13 @@ from wavetank.model.etcd.requests import Reply
 from wavetank.model.etcd.server import Server
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Transition
 from wavetank.model.raft.conf_change import ConfChange, Configuration
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import unplaced
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.sorts import Index, MemberId
-from wavetank.model.world import Transition
 
 
 def server_of(member: Member) -> Server | None:

@@ -25,9 +25,9 @@ from wavetank.model.etcd.lessor import Countdown, a_second_later, due
 from wavetank.model.etcd.observed import SecondPassed
 from wavetank.model.etcd.requests import Compare, Put, Request, Txn, TxnReply
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.sorts import LeaseId, MemberId, Revision
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[EtcdWorld]
 

@@ -48,12 +48,12 @@ from wavetank.model.etcd.records import hash_kv
 from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.server import Server
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Transition
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Transition
 
 Moved = Transition[RaftGroup]
 

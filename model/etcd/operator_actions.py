@@ -47,9 +47,9 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import GaveUp
 from wavetank.model.etcd.requests import Compact, Request, prefixed
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 OPERATOR = "operator"
 """The operator's client name."""

@@ -7,11 +7,11 @@ apply. No clock ticks and no timer fires, so work that needs a new leader keeps 
 from __future__ import annotations
 
 from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.interface import Action, Schedule, Steps
 from wavetank.model.raft.group.rules import Apply
 from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Schedule, Steps
 
 
 @frozen

@@ -22,12 +22,12 @@ from wavetank.model.etcd.member_requests import MemberChange
 from wavetank.model.etcd.requests import Operation, Range, Refused, Request
 from wavetank.model.etcd.server import Server, read_locally
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Transition
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node
 from wavetank.model.raft.read import is_singleton, may_serve_reads
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Transition
 
 Moved = Transition[RaftGroup]
 

@@ -16,12 +16,12 @@ from wavetank.model.etcd.quiet import Replicate, is_quiet
 from wavetank.model.etcd.snapshot_actions import OpenSnapshot
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.etcd.wishes import WISHES
+from wavetank.model.interface import Action, Schedule, Steps
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.stories import leader_of
 from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Schedule, Steps
 
 _Part = Generator[Action, EtcdWorld, EtcdWorld]
 _ROWS = {row.action: row for row in RULES}

@@ -8,9 +8,9 @@ from wavetank.model.etcd.client_actions import OfClient
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.watch import Progress, fill_stream, notify_progress
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Rule, Transition
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule, Transition
 
 Moved = Transition[EtcdWorld]
 AHEAD = (0, 1)

@@ -6,9 +6,9 @@ response, a refused connection, and silence until it times out.
 
 from __future__ import annotations
 
+from wavetank.model.interface import Observation
 from wavetank.model.sorts import Address, NodeName, ObjectKey, Uid
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 ANSWERED, REFUSED, LOST = "answered", "refused", "lost"
 

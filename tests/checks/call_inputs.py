@@ -3,8 +3,8 @@
 import json
 
 from wavetank.checks.rules import install_order, network_policies, service_calls
-from wavetank.inventory.installation import as_installed
 from wavetank.manifests import read_manifests
+from wavetank.manifests.inventory.installation import as_installed
 
 
 def obj(api, kind, name, space="shop", annotations=None, **fields):

@@ -6,7 +6,7 @@ from wavetank.checks.advice import review_findings
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.rules import declared
 from wavetank.checks.runner import run_static_checks
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests_text
 
 GROUPS = {"Job": "batch/", "CronJob": "batch/", "PodDisruptionBudget": "policy/"}

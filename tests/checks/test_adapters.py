@@ -9,10 +9,10 @@ from wavetank.checks.locations import object_index
 from wavetank.checks.rules.custom_kinds import check_full_surge
 from wavetank.checks.runner import run_static_checks
 from wavetank.checks.stand_ins import restate_for_custom_kinds
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests import adapters, read_manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
-from wavetank.support.errors import BadInput
+from wavetank.manifests.inventory.configuration import build_kube_config
 
 GROUP = "gateway.networking.k8s.io"
 EDGE = {"namespace": "edge"}

@@ -10,12 +10,12 @@ from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
-from wavetank.inventory.configuration import build_kube_config
-from wavetank.inventory.installation import as_installed
+from wavetank.core.support.errors import BadInput
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.installation import as_installed
 from wavetank.manifests.read import read_manifests, read_manifests_text
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.evolve import evolve
-from wavetank.model.worlds.kube import KUBE
-from wavetank.support.errors import BadInput
 
 
 def read(text: str):

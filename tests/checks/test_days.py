@@ -9,9 +9,9 @@ from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
 from wavetank.checks.runner import adjust_for_generated_nodes, run_static_checks
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.core.traces.replay import replay
 from wavetank.manifests import read_manifests
-from wavetank.traces.replay import replay
+from wavetank.manifests.inventory.configuration import build_kube_config
 
 NODE = """
 apiVersion: v1

@@ -4,23 +4,23 @@ import json
 
 import pytest
 
-from tests.whatif.dumps import ask, cluster, decoded, node, pods, thing
+from tests.checks.whatif.dumps import ask, cluster, decoded, node, pods, thing
 from wavetank.checks.rules.device_claims import check_device_claims
 from wavetank.cli import main
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.manifests import Manifests
 from wavetank.model.api.wire import freeze
-from wavetank.model.cluster.calm import calm_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.cluster.users import DeleteObject, Scale
 from wavetank.model.scheduler import devices
 from wavetank.model.scheduler.device_selectors import selects
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.serve.cluster import empty_cluster
-from wavetank.serve.handler import IncomingRequest, handle_request
-from wavetank.serve.session import Session
+from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.handler import IncomingRequest, handle_request
+from wavetank.programs.serve.session import Session
 
 GROUP, DRIVER = "resource.k8s.io", "gpu.example.com"
 OWN = [{"name": "gpu", "resourceClaimTemplateName": "gpu"}]

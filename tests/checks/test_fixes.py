@@ -14,8 +14,8 @@ from wavetank.checks.fixes.verification import Effect, try_fix
 from wavetank.checks.runner import check
 from wavetank.checks.upgrade.plan import plan_upgrade
 from wavetank.cli import main
-from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
+from wavetank.manifests.inventory.configuration import build_kube_config
 
 TARGET = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
 SCALER = obj(

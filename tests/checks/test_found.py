@@ -9,10 +9,10 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.placement import place
 from wavetank.checks.runner import check, run_static_checks
 from wavetank.cli import main
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.core.runs.step_failures import small_steps_checked
+from wavetank.core.support.deadlines import DeadlineExceeded, deadline
 from wavetank.manifests import read_manifests
-from wavetank.runs.step_failures import small_steps_checked
-from wavetank.support.deadlines import DeadlineExceeded, deadline
+from wavetank.manifests.inventory.configuration import build_kube_config
 
 FOUND = TESTS / "cli" / "regressions" / "manifests"
 

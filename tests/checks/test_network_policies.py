@@ -4,14 +4,14 @@ import pytest
 
 from tests.checks.call_inputs import ORDERS, app, findings, obj, policy, read, service, verdicts
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.model.assembled.network import NETWORK, NetworkConfig
 from wavetank.model.cluster import calls, traffic
 from wavetank.model.cluster.calls import CallService
 from wavetank.model.services.policy import Denial
-from wavetank.model.worlds.network import NETWORK, NetworkConfig
-from wavetank.runs.run import Run
 
 WEB = app("web", env={"ORDERS_URL": "http://orders"})
 CALL, DNS = "wrong network-policy-blocks-call", "wrong network-policy-blocks-dns"

@@ -14,8 +14,8 @@ from tests.checks.small_inputs import (
     workload,
 )
 from wavetank.checks.runner import check, run_static_checks
-from wavetank.inventory.configuration import build_kube_config
-from wavetank.inventory.placeholders import generate_storage_classes
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.placeholders import generate_storage_classes
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import read_manifests_text
 from wavetank.manifests.unread import Unread

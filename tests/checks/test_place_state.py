@@ -21,14 +21,14 @@ from wavetank import (
     place,
 )
 from wavetank.checks.placement import decide_placement
-from wavetank.drivers.random_walk import generate_episodes
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.feasibility.deadline import start_deadline
-from wavetank.inventory.demand import PodDemand
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.rows import KINDS
-from wavetank.model.worlds.fair_round import fair_round
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.search.walks.random_walk import generate_episodes
 
 LOSE_ONE = Question(lose=1)
 

@@ -9,8 +9,8 @@ import pytest
 from tests.checks.pairs import SERVICE, shop
 from wavetank.checks.findings import Severity
 from wavetank.checks.rules.rollout_traffic import REQUESTS_FAIL, check_rollout_traffic
-from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
+from wavetank.manifests.inventory.configuration import build_kube_config
 
 SERVED = """
 apiVersion: apps/v1

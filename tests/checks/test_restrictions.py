@@ -7,7 +7,7 @@ import pytest
 from wavetank.checks.hunt_options import HuntOptions
 from wavetank.checks.runner import check
 from wavetank.compat.faults import parse_faults
-from wavetank.variants.restrictions import Restrictions
+from wavetank.core.variants.restrictions import Restrictions
 
 WEB = """
 apiVersion: apps/v1

@@ -5,7 +5,7 @@ from codecs import encode
 import pytest
 
 from tests.checks.upgrade_inputs import obj, service, template, workload, write
-from tests.whatif import dumps
+from tests.checks.whatif import dumps
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import check
 from wavetank.invariants.statements import Statement

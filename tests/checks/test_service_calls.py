@@ -4,7 +4,7 @@ import pytest
 
 from tests.checks.call_inputs import ORDERS, app, findings, obj, read, service, verdicts
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.configuration import build_kube_config
 
 MISSING, PORT = "wrong called-service-missing", "wrong called-port-missing"
 NO_DNS, OWN_DNS = "wrong dns-policy-hides-services", "warning dns-policy-hides-services"

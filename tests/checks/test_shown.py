@@ -13,9 +13,9 @@ from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.rules.rollout_traffic import check_rollout_traffic
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.core.traces.replay import replay
+from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests, read_manifests_text
-from wavetank.traces.replay import replay
 
 
 def read(text: str):

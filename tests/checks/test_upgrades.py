@@ -9,9 +9,9 @@ from wavetank.checks.runner import check
 from wavetank.checks.upgrade.plan import plan_upgrade
 from wavetank.checks.upgrade.simulation import check_upgrade
 from wavetank.cli import main
+from wavetank.core.traces.replay import replay
 from wavetank.manifests import read_manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
-from wavetank.traces.replay import replay
 
 CHART = {"labels": {"helm.sh/chart": "web-1.0.0"}}
 HOOK = {"annotations": {"helm.sh/hook": "pre-install,pre-upgrade"}}

@@ -12,8 +12,8 @@ import pytest
 from tests.apart import Done
 from tests.paths import ROOT
 from wavetank.cli import COMMANDS, main
-from wavetank.hunts.request import HuntRequest
-from wavetank.support.errors import BadInput
+from wavetank.core.support.errors import BadInput
+from wavetank.search.hunts.request import HuntRequest
 
 
 @pytest.fixture

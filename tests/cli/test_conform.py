@@ -81,7 +81,7 @@ def test_a_failing_model_is_a_difference_not_a_traceback(
     def fail(*_: object) -> int:
         raise ZeroDivisionError("nobody votes")
 
-    monkeypatch.setattr("wavetank.conform.raft.quorum_script.committed_index", fail)
+    monkeypatch.setattr("wavetank.selftest.conformance.raft.quorum_script.committed_index", fail)
     assert main(["conform", "raft", str(folder)]) == 1
     output = capsys.readouterr()
     assert "ZeroDivisionError: nobody votes" in output.out

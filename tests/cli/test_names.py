@@ -7,12 +7,12 @@ import pytest
 
 from wavetank.cli import _parse_arguments, main
 from wavetank.cli.hunt import _request_arguments
-from wavetank.explore.bounds import apply_settings, build_search_problem
-from wavetank.extensions import invariant_named
-from wavetank.hunts import DRIVER_ALIASES, DRIVER_NAMES
-from wavetank.hunts.request import HuntRequest
-from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
-from wavetank.worlds import layer_named, variants_of
+from wavetank.core.extensions import invariant_named
+from wavetank.core.models import layer_named, variants_of
+from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
+from wavetank.search.explore.bounds import apply_settings, build_search_problem
+from wavetank.search.hunts import DRIVER_ALIASES, DRIVER_NAMES
+from wavetank.search.hunts.request import HuntRequest
 
 MODELS = ("raft", "etcd", "kube", "network", "full")
 

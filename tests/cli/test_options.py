@@ -14,7 +14,7 @@ from wavetank.cli.command_parser import leaf_parsers
 from wavetank.cli.options import budget_of
 from wavetank.cli.serve import _random_faults
 from wavetank.cli.terminal import wrap_line
-from wavetank.hunts.budget import Budget
+from wavetank.search.hunts.budget import Budget
 
 TOP = build_parser(*COMMANDS)
 PARSERS = {parser.prog.partition(" ")[2]: parser for parser in leaf_parsers(TOP)}

@@ -18,8 +18,20 @@ finally:
 """
 
 MODEL = {"attrs", "wavetank.model", "wavetank.invariants"}
-SELDOM = {"hypothesis", "pytest", "rich", "yaml", "z3", "wavetank.drivers", "wavetank.manifests"}
-OF_FULL = {"wavetank.model.worlds.full", "wavetank.model.raft.node", "wavetank.model.etcd.cluster"}
+SELDOM = {
+    "hypothesis",
+    "pytest",
+    "rich",
+    "yaml",
+    "z3",
+    "wavetank.search.walks",
+    "wavetank.manifests",
+}
+OF_FULL = {
+    "wavetank.model.assembled.full",
+    "wavetank.model.raft.node",
+    "wavetank.model.etcd.cluster",
+}
 
 
 @pytest.mark.slow

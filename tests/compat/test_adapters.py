@@ -7,18 +7,18 @@ import pytest
 from attrs import evolve, fields
 
 from wavetank.cli import COMMANDS
-from wavetank.extensions import invariants_for
-from wavetank.generation.draft import manifest, to_object
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.extensions import invariants_for
 from wavetank.invariants.dispatch import Dispatcher
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.step_diff import ComponentViews, StepDiff
-from wavetank.inventory.admission import Admission
-from wavetank.inventory.pod_index import PodIndex
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.pod_index import PodIndex
 from wavetank.manifests.read import read_manifests_text
+from wavetank.model.assembled.network import NetworkConfig
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.worlds.network import NetworkConfig
+from wavetank.search.generation.draft import manifest, to_object
+from wavetank.search.hunts.request import HuntRequest
 
 NODE = example_node("n1", "zone-a")
 

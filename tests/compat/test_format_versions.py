@@ -6,13 +6,13 @@ import pytest
 
 from tests.compat.fixtures import THIRD
 from wavetank.checks.config_file import read_config
-from wavetank.drivers.corpus import read_corpus, write_corpus
-from wavetank.histories.jepsen import read_history
-from wavetank.live.checker import check_history_file
-from wavetank.live.history import format_history
-from wavetank.operators.script import read_script
-from wavetank.serve.cluster import load_cluster_config
-from wavetank.support.errors import BadInput
+from wavetank.core.histories.jepsen import read_history
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.operators.script import read_script
+from wavetank.programs.serve.cluster import load_cluster_config
+from wavetank.search.walks.corpus import read_corpus, write_corpus
+from wavetank.selftest.etcd_faults.checker import check_history_file
+from wavetank.selftest.etcd_faults.history import format_history
 
 CONFIG = THIRD / "snippets" / "check_1.yaml"
 SCRIPT = THIRD / "snippets" / "operators_1.yaml"

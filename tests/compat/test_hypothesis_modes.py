@@ -10,12 +10,12 @@ from wavetank import RAFT, InvariantViolation, invariants_for, machine_for
 from wavetank.cli.options import driver_name
 from wavetank.compat.action_bytes import STEP_BYTES, ActionTable
 from wavetank.compat.hypothesis_modes import binary_test, run_binary, run_bytes
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.drivers.entry_point import register
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.raft.group.rules import TimeOut
-from wavetank.runs.run import Run
+from wavetank.plugin.hypothesis_backend import register
+from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful.any_model import run_machine
 
 PLAIN = settings(

@@ -46,8 +46,8 @@ def test_the_event_loop_skips_time_and_cancels_what_is_left():
 
 
 def test_a_busy_loop_is_stopped(monkeypatch):
-    from wavetank.operators import loop as module
     from wavetank.operators.agenda import Agenda
+    from wavetank.programs.operators import loop as module
 
     monkeypatch.setattr(module, "MAX_BUSY_ITERATIONS", 100)
     loop = module.ModelledLoop(Agenda(), None)
@@ -78,7 +78,7 @@ def test_a_transport_delivers_the_response_to_its_protocol():
     from wavetank.operators.agenda import Agenda
     from wavetank.operators.loop import ModelledLoop
     from wavetank.operators.talk import THERE, Line
-    from wavetank.serve.handler import error_response
+    from wavetank.programs.serve.handler import error_response
 
     loop = ModelledLoop(Agenda(), None)
     reader = asyncio.StreamReader(loop=loop)
@@ -96,12 +96,12 @@ def test_an_operator_runs_in_this_process(is_killed, tmp_path, monkeypatch):
     pytest.importorskip("time_machine")
     from wavetank.operators.blocking import BlockingSocket
     from wavetank.operators.errands import whole_lives
-    from wavetank.operators.hunt import Hunt
     from wavetank.operators.loop import ModelledLoop, refuse_others
     from wavetank.operators.pinned import pinned
-    from wavetank.operators.program import Program
     from wavetank.operators.tank import Tank
-    from wavetank.serve.cluster import config_of
+    from wavetank.programs.operators.hunt import Hunt
+    from wavetank.programs.operators.program import Program
+    from wavetank.programs.serve.cluster import config_of
     from wavetank.serve.fate import Fate
 
     monkeypatch.setenv("no_proxy", "*")

@@ -7,8 +7,10 @@ import pytest
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
-from wavetank.defects.bank import put_back
-from wavetank.generation.draft import manifest, to_object
+from wavetank.core.defects.bank import put_back
+from wavetank.core.models import layer_named
+from wavetank.core.traces.replay import ReplayStep, defect_of, replay_steps
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.evaluation import drain_generator
 from wavetank.invariants.kube.apps import daemon_sets
 from wavetank.invariants.reference.apps.daemon_sets import (
@@ -23,9 +25,7 @@ from wavetank.model.cluster.users import RollOut
 from wavetank.model.controllers.expectations import Expectations
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
-from wavetank.traces.replay import ReplayStep, defect_of, replay_steps
-from wavetank.traces.trace_file import read_trace
-from wavetank.worlds import layer_named
+from wavetank.search.generation.draft import manifest, to_object
 
 KUBE = layer_named("kube")
 

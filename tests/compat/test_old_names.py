@@ -14,7 +14,7 @@ import pytest
 from tests.apart import apart
 from tests.compat.fixtures import FIRST, RELEASES, SECOND, frozen
 from tests.paths import ROOT
-from wavetank.compat.imports import aliases
+from wavetank.core.support.deprecation import aliases
 
 
 @pytest.fixture
@@ -74,14 +74,14 @@ def test_every_name_resolves_except_those_listed_as_removed(run):
 @pytest.mark.parametrize(
     "statement, old, new",
     [
-        ("import wavetank.bad_input", "wavetank.bad_input", "wavetank.support.errors"),
-        ("from wavetank import trace", "wavetank.trace", "wavetank.traces.trace"),
+        ("import wavetank.bad_input", "wavetank.bad_input", "wavetank.core.support.errors"),
+        ("from wavetank import trace", "wavetank.trace", "wavetank.core.traces.trace"),
         ("from model.raft.log import Log", "model.raft.log", "wavetank.model.raft.log"),
         ("import model.api.client", "model.api.client", "wavetank.own"),
         (
-            "from wavetank.extensions import add_rule",
-            "wavetank.extensions.add_rule",
-            "wavetank.own.add_rule",
+            "from wavetank.core.extensions import add_rule",
+            "wavetank.core.extensions.add_rule",
+            "wavetank.core.registration.add_rule",
         ),
         (
             "from wavetank.model.client.view import *; View(('X',), (NOTHING,)).by_key('X', 'a')",

@@ -49,7 +49,10 @@ def test_the_command_line_shows_the_warnings_of_an_extension_file(tmp_path):
         warnings.showwarning = lambda message, *place: print(message)
         return main(["worlds", "--with", str(FIRST / "examples" / "own_fault.py")])
 
-    assert "add_rule is deprecated; use wavetank.own.add_rule" in apart(command, tmp_path).stdout
+    assert (
+        "add_rule is deprecated; use wavetank.core.registration.add_rule"
+        in apart(command, tmp_path).stdout
+    )
 
 
 @pytest.mark.parametrize("example", ["own_plugin.py", "own_world.py"])

@@ -7,15 +7,15 @@ from attrs import evolve
 
 from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, THIRD, frozen, label
 from tests.shipped_traces import shipped_traces
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import rebase, replay
+from wavetank.core.traces.trace import TRACE_VERSION
+from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace, trace_name
 from wavetank.invariants.renamed import released_name
 from wavetank.model.api.pod import Container, ResourceRequirements
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.cluster.work import Reconcile
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.support.errors import BadInput
-from wavetank.traces.replay import rebase, replay
-from wavetank.traces.trace import TRACE_VERSION
-from wavetank.traces.trace_file import dump_trace, load_trace, read_trace, trace_name
 
 SHIPPED = [path for release in RELEASES for path in sorted((release / "traces").iterdir())]
 HUNTED = sorted((FIRST / "hunted_traces").iterdir())

@@ -7,9 +7,9 @@ from wavetank.checks import rejected_pods
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.generation.draft import to_object
+from wavetank.checks.whatif import problems
 from wavetank.model.cluster.config import KubeConfig, example_node
-from wavetank.whatif import problems
+from wavetank.search.generation.draft import to_object
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ import pytest
 import wavetank
 from wavetank import KUBE, RAFT, Defect, KubeConfig, Model, NetworkConfig, Transition, evolve
 from wavetank.model.digest import digest
-from wavetank.views import scene_of
+from wavetank.report.model_views import scene_of
 
 ROOT = Path(__file__).parents[2]
 FORMER_WORDS = {"layer", "layers", "world", "worlds", "calm", "wish", "wishes"}

@@ -14,17 +14,17 @@ from tests.paths import ROOT
 from wavetank import KUBE, RAFT, Defect, Trace, always, evolve, invariants_for
 from wavetank.checks.finding_types import finding_name_for, finding_type
 from wavetank.cli import main
-from wavetank.drivers.corpus import read_corpus, write_corpus
-from wavetank.extensions import invariant_named
-from wavetank.generation.clusters import build_cluster
+from wavetank.core.extensions import invariant_named
+from wavetank.core.models import variants_of
+from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.core.traces.trace import MachineRecord
+from wavetank.core.traces.trace_file import dump_trace, load_trace, save_trace
+from wavetank.core.variants.renamed import released_variant
 from wavetank.invariants.proofs import PROVED_INVARIANTS
 from wavetank.invariants.renamed import present_name, released_name, renames
-from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.walks.corpus import read_corpus, write_corpus
 from wavetank.stateful.setup import _select_invariants
-from wavetank.traces.trace import MachineRecord
-from wavetank.traces.trace_file import dump_trace, load_trace, save_trace
-from wavetank.variants.renamed import released_variant
-from wavetank.worlds import variants_of
 
 OLD, NEW = "a_budget_tells_what_can_be_spared", "pdb_status_matches_cache"
 OLD_RAFT, NEW_RAFT = "match_is_on_the_followers_disk", "raft_match_index_is_durable_on_follower"

@@ -4,7 +4,7 @@ import pytest
 
 from tests.compat.fixtures import EXHAUSTIVE, SECOND, frozen
 from tests.compat.observe import hunted_actions
-from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 
 OLD_REQUEUE = SourceEdit("wavetank.model.client.life", "due", " if key not in process.muted", "")
 """That release requeued an owner when its expectations expired, which enabled other actions."""

@@ -9,10 +9,10 @@ import pytest
 
 from tests.compat.fixtures import EXHAUSTIVE, RELEASES, SECOND, frozen, label
 from wavetank.cli import main
-from wavetank.drivers.corpus import corpus_key, decode_actions, encode_actions, read_corpus
-from wavetank.hunts.request import HuntRequest
-from wavetank.traces.replay import replay
-from wavetank.traces.trace_file import read_trace
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.search.hunts.request import HuntRequest
+from wavetank.search.walks.corpus import corpus_key, decode_actions, encode_actions, read_corpus
 
 CHECKPOINTS = frozen(SECOND, "checkpoints")
 COUNTS = ("worlds", "steps", "depth", "waiting", "complete", "resumed")
@@ -150,7 +150,7 @@ def test_histories_get_their_verdicts(release):
 
 
 def test_cached_measurements_of_older_code_are_neither_reused_nor_lost(tmp_path, capsys):
-    from wavetank.mutants.campaign import VerdictCache
+    from wavetank.selftest.mutants.campaign import VerdictCache
 
     shutil.copytree(SECOND / "keep", tmp_path, dirs_exist_ok=True)
     assert main(["bench", "defects", "R3", "--keep", str(tmp_path / "defects.json")]) == 2

@@ -64,7 +64,7 @@ def test_only_a_package_lists_its_names() -> None:
     found = [
         name
         for name, text in TEXTS.items()
-        if not name.endswith("__init__.py") and "\n__all__ = " in text
+        if not name.endswith(("__init__.py", "wavetank/strategies.py")) and "\n__all__ = " in text
     ]
     assert not found, f"no list of names: {found}"
 
@@ -98,4 +98,4 @@ def test_only_the_former_backend_imports_hypothesis_internals() -> None:
 
 def test_one_module_owns_the_alarm() -> None:
     users = {name for name, text in TEXTS.items() if "SIGALRM" in text or "setitimer" in text}
-    assert users == {"wavetank/support/deadlines.py"}
+    assert users == {"wavetank/core/support/deadlines.py"}

@@ -7,9 +7,9 @@ import pytest
 
 from tests.paths import ROOT
 from tests.registries import REGISTRIES, restored_registries
-from wavetank.extensions import invariants_for, load_extensions
+from wavetank.core.extensions import invariants_for, load_extensions
+from wavetank.core.models import all_worlds, layer_named
 from wavetank.manifests.adapters import adapter, adapter_for
-from wavetank.worlds import all_worlds, layer_named
 
 INVARIANT = '''
 from wavetank import always
@@ -48,7 +48,7 @@ def test_an_extension_file_is_unloaded_and_can_be_loaded_again(example):
         assert registered() == loaded
     assert registered() == unloaded
     changed = {module for (module, name), keys in loaded.items() if keys != unloaded[module, name]}
-    assert changed > {"wavetank.extensions"}
+    assert changed > {"wavetank.core.extensions"}
 
 
 def test_a_module_registers_again_when_a_later_test_imports_it(tmp_path, monkeypatch):

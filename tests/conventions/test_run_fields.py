@@ -1,17 +1,17 @@
-"""Only ``wavetank/runs/`` changes the fields of a ``Run``."""
+"""Only ``wavetank/core/runs/`` changes the fields of a ``Run``."""
 
 import ast
 
 import pytest
 
 from tests.conventions.sources import TEXTS
-from wavetank.runs.run import Run
+from wavetank.core.runs.run import Run
 
 LIST_MUTATORS = {"append", "clear", "extend", "insert", "pop", "remove", "reverse", "sort"}
 
 OTHER_CLASSES = {
-    ("wavetank/real/hunt.py", "tally.findings"),
-    ("wavetank/whatif/driver.py", "other.actions"),
+    ("wavetank/programs/kubernetes/hunt.py", "tally.findings"),
+    ("wavetank/checks/whatif/driver.py", "other.actions"),
 }
 """Fields that have the name of a field of ``Run``, but belong to another class."""
 
@@ -59,7 +59,7 @@ def test_only_the_runs_package_changes_a_run():
     found = {
         (name, field)
         for name, text in TEXTS.items()
-        if name.startswith("wavetank/") and not name.startswith("wavetank/runs/")
+        if name.startswith("wavetank/") and not name.startswith("wavetank/core/runs/")
         for field in changed_fields(text)
     }
     assert found == OTHER_CLASSES, "call a method of Run instead, or add one"

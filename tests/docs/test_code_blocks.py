@@ -26,7 +26,7 @@ import pytest
 from tests.docs.pages import PAGES, Block, blocks, commands, prose
 from tests.paths import ROOT
 from wavetank.cli import COMMANDS, _parse_arguments
-from wavetank.support.errors import BadInput
+from wavetank.core.support.errors import BadInput
 
 PROJECT = "/home/you/project"
 """Stands for the project folder in the output shown."""

@@ -7,8 +7,8 @@ import pytest
 from tests.docs.pages import prose
 from tests.paths import ROOT
 from wavetank import RAFT, RaftConfig, defect_named, invariants_for, layer_named
-from wavetank.defects.bank import all_defects
-from wavetank.defects.defect import Anomaly
+from wavetank.core.defects.bank import all_defects
+from wavetank.core.defects.defect import Anomaly
 
 MODEL_PAGES = ["kubernetes-model", "raft-etcd-model"]
 

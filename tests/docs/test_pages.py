@@ -18,7 +18,7 @@ OTHER_PAGES = [
         "CONTRIBUTING.md",
         "UPGRADING.md",
         "benchmarks/README.md",
-        "tests/conform/recorded/README.md",
+        "tests/selftest/conformance/recorded/README.md",
     )
 ]
 MAX_README_WORDS = 900

@@ -8,15 +8,15 @@ from random import Random
 
 from attrs import frozen
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import forget_initial_states
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind, Level
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import forget_initial_states
-from wavetank.scenarios.search import ScenarioSearch, all_subjects
-from wavetank.scenarios.seed_corpus import shipped_seeds
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.scenarios.search import ScenarioSearch, all_subjects
+from wavetank.search.scenarios.seed_corpus import shipped_seeds
 
 
 @frozen

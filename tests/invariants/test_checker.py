@@ -4,7 +4,7 @@ from attrs import evolve, frozen
 
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.model.world import Action, Component, Model, Observation, Rule, Transition
+from wavetank.model.interface import Action, Component, Model, Observation, Rule, Transition
 
 
 @frozen

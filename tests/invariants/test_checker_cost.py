@@ -2,14 +2,14 @@
 
 from attrs import evolve
 
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.step_diff import depends_on
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.chunks import SMALL
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
 
 
 def test_the_built_in_ghost_variables_fit_in_one_dict():

@@ -3,6 +3,11 @@
 import pytest
 
 from wavetank import always
+from wavetank.core.models import layer_named
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.model.cluster.clock import PassTime
@@ -10,11 +15,6 @@ from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.failures import Crash, CrashNode
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.cluster.work import CatchUp
-from wavetank.runs.fair_schedule import FairSchedule
-from wavetank.runs.run import Run
-from wavetank.runs.shrink import shrink
-from wavetank.variants.restrictions import Restrictions
-from wavetank.worlds import layer_named
 
 FAULTS = {"crash_node": 1, "crash_process": 1, "lose_readiness": 1}
 

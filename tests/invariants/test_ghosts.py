@@ -7,7 +7,7 @@ from wavetank.invariants import Ghost, ghost
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Component, Model, Observation, Rule, Transition
+from wavetank.model.interface import Action, Component, Model, Observation, Rule, Transition
 
 
 @frozen

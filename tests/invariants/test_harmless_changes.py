@@ -5,8 +5,8 @@ from itertools import islice
 import pytest
 
 from tests.invariants.harmless_changes import CHANGES, play_scenarios
-from wavetank.defects.bank import put_back
-from wavetank.defects.source_edit import SourceEdit, apply_edits, edited_code
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits, edited_code
 from wavetank.invariants.invariant import Level
 
 RUNS = 12

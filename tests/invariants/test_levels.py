@@ -8,15 +8,20 @@ import pytest
 from attrs import evolve
 
 from tests.paths import ROOT
-from wavetank.extensions import invariant_named, invariants_for
-from wavetank.hunts.budget import Budget
-from wavetank.hunts.harm import search_for_harm
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.models import all_worlds, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.support.discovery import subcomponent_of
+from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.replay import level_of, replay
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants import ghost, trigger
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, Level
 from wavetank.invariants.kube.oracle.public_facts import clock_of, is_up
 from wavetank.invariants.visibility import public_facts
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client import observed
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.config import KubeConfig
@@ -24,18 +29,13 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.work import Reconcile
 from wavetank.model.controllers import pod_garbage
 from wavetank.model.same import once
-from wavetank.model.worlds.kube import KUBE
 from wavetank.report.focus import Focus
 from wavetank.report.page_data import describe_outcome
 from wavetank.report.terminal import format_counterexample
-from wavetank.runs.run import Run
+from wavetank.search.hunts.budget import Budget
+from wavetank.search.hunts.harm import search_for_harm
+from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful.setup import _select_invariants
-from wavetank.support.discovery import subcomponent_of
-from wavetank.traces.machines import machine_check
-from wavetank.traces.record import build_trace
-from wavetank.traces.replay import level_of, replay
-from wavetank.traces.trace_file import read_trace
-from wavetank.worlds import all_worlds, layer_named
 
 GUARANTEES = "wavetank.invariants.kube.apps.example"
 

@@ -4,12 +4,12 @@ import pytest
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
-from wavetank.extensions import invariant_named, invariants_for
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Asked
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.traces.trace_file import read_trace
 
 CONFIRMABLE = (
     "A9 B2 B8 B9 B10 B13 B15 C1 C3 C6 C9 C10 C11 D1 F2 F4 F7 F11 G6 G7 G10 H6 H8 H11 I4 J7 T4 T8 T9"

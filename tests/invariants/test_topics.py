@@ -7,7 +7,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.ghosts import Ghost, ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.topics import Only
-from wavetank.model.world import Action, Component, Model, Observation, Transition
+from wavetank.model.interface import Action, Component, Model, Observation, Transition
 
 
 @frozen

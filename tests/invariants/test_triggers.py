@@ -3,19 +3,19 @@
 import pytest
 from attrs import frozen
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named, invariants_for
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants import about, always, trigger
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Send
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Component, Model, Rule, Transition
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
+from wavetank.model.interface import Action, Component, Model, Rule, Transition
 
 
 @frozen

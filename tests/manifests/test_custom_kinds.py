@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.wire import thaw
-from wavetank.support.errors import BadInput
 
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1

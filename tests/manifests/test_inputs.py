@@ -9,8 +9,8 @@ import pytest
 
 from tests.external_data import needs
 from tests.paths import SHARED
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.read import read_manifests, read_manifests_text
-from wavetank.support.errors import BadInput
 
 INPUTS = Path(__file__).parent / "inputs"
 FOUND = SHARED / "found" / "manifests"

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents
 from wavetank.manifests.read import read_manifests, read_manifests_text
-from wavetank.support.errors import BadInput
 
 NOTE = "ship it \N{ROCKET}"
 NODE = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1", "annotations": {"a": NOTE}}}

@@ -10,8 +10,8 @@ from random import Random
 
 import pytest
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
-from wavetank.support.errors import BadInput
 
 KUBECTL = shutil.which("kubectl", path=Path(sys.executable).parent) or shutil.which("kubectl")
 pytestmark = pytest.mark.skipif(KUBECTL is None, reason="kubectl is not installed")

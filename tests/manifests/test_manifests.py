@@ -7,10 +7,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.paths import ROOT
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests import read_manifests
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.objects import decode_object, encode_object
-from wavetank.support.errors import BadInput
 
 PORT = (ROOT / "examples/port/harbour.yaml").read_text()
 

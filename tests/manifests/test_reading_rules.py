@@ -8,14 +8,14 @@ import pytest
 import yaml
 
 from wavetank.cli import main
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_files import MAX_FILE_BYTES, read_stream
 from wavetank.manifests import read_manifests
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.fast_parser import UnsupportedSyntax, parse_items
 from wavetank.manifests.located_yaml import MAX_DOCUMENTS, parse_documents
 from wavetank.manifests.read import read_manifests_text
-from wavetank.serve.yaml_bodies import yaml_to_json
-from wavetank.support.errors import BadInput
-from wavetank.support.input_files import MAX_FILE_BYTES, read_stream
+from wavetank.programs.serve.yaml_bodies import yaml_to_json
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: settings\n"
 POD = """\

@@ -6,9 +6,9 @@ import pytest
 
 from wavetank.checks.config_file import read_config
 from wavetank.cli.streams import as_plain_text
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import split_documents
 from wavetank.manifests.read import read_documents, read_manifests, read_manifests_text
-from wavetank.support.errors import BadInput
 
 CONFIG = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s}\n"
 

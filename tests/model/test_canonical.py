@@ -5,6 +5,7 @@ from typing import Annotated, Any, Generic, NewType, TypeVar
 import pytest
 from attrs import frozen
 
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.canonical import (
     at_most,
     by_occurrence,
@@ -20,7 +21,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import begin
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import NodeName, ObjectKey, ProcessName, Uid
-from wavetank.model.worlds.kube import KUBE
 
 Berth = NewType("Berth", int)
 Quay = NewType("Quay", Berth)

@@ -7,13 +7,13 @@ import pytest
 from wavetank.model.apiserver import requests as typed
 from wavetank.model.apiserver.forwarding import as_http, typed_request
 from wavetank.model.apiserver.http import HttpRequest
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
 from wavetank.model.cluster.work import Send
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
 
 NAME = "replicaset-controller"
 PODS = "/api/v1/namespaces/default/pods"

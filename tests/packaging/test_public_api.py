@@ -45,7 +45,10 @@ def test_names_are_imported_on_first_use():
     before, after = python(
         f"import sys, wavetank; dir(wavetank); {loaded}; from wavetank import Pod; {loaded}"
     ).splitlines()
-    assert before == "wavetank.compat wavetank.compat.imports wavetank.version"
+    assert before.replace("wavetank.", "").split() == [
+        *("compat", "compat.imports", "compat.members"),
+        *("core", "core.support", "core.support.deprecation", "version"),
+    ]
     assert "wavetank.model.api.pod" in after
     assert "wavetank.model.cluster" not in after
 

@@ -101,7 +101,7 @@ def test_the_plugin_costs_a_foreign_run_nothing(site: Path, project: Path) -> No
     alone = ("-p", "no:cacheprovider", "-p", "no:hypothesispytest")  # that one loads Hypothesis
     done = python(site, project, "-m", "pytest", "-s", *alone, "tests")
     assert "LOADED: []" in done.stdout, done.stdout
-    plugin = ["wavetank.hunts", "wavetank.plugin", "wavetank.plugin.plugin"]
+    plugin = ["wavetank.search.hunts", "wavetank.plugin", "wavetank.plugin.plugin"]
     plugin.append("wavetank.plugin.trace_files")
     ours = ["wavetank", "wavetank.compat", "wavetank.compat.imports", *plugin, "wavetank.version"]
     assert f"OURS: {ours}" in done.stdout, done.stdout

@@ -9,9 +9,9 @@ import pytest
 
 from tests.apart import pytest_apart
 from tests.paths import ROOT
-from wavetank.hunts.request import HuntRequest
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import dump_trace, save_trace
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import dump_trace, save_trace
+from wavetank.search.hunts.request import HuntRequest
 
 pytest_plugins = ["pytester"]
 
@@ -32,8 +32,8 @@ MACHINE = """
 from hypothesis import Phase, settings
 
 from wavetank.stateful.any_model import machine_for
-from wavetank.extensions import invariants_for
-from wavetank.worlds import layer_named
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
 
 RAFT = layer_named("raft")
 ASKED = [inv for inv in invariants_for(RAFT) if inv.name == "member_2_keeps_out"]
@@ -251,7 +251,7 @@ def test_the_trace_of_an_own_invariant_fails_where_that_is_not_loaded(
 
 
 INTERRUPTED = """
-import wavetank.runs.shrink as shrinking
+import wavetank.core.runs.shrink as shrinking
 
 def interrupted(attempts):
     raise KeyboardInterrupt

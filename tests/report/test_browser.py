@@ -5,9 +5,9 @@ from attrs import evolve
 
 from tests.report.browser import layout_problems, serious_axe_findings
 from tests.shipped_traces import shipped_traces
+from wavetank.core.traces.trace import MachineRecord, RuleCall
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.run_report import ReportedFinding, write_report
-from wavetank.traces.trace import MachineRecord, RuleCall
-from wavetank.traces.trace_file import read_trace
 
 MARKUP = "</script><img src=x onerror=alert(1)><b>bold</b>"
 

@@ -8,9 +8,9 @@ from attrs import evolve
 from tests.report.browser import missing, node_package
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.itf import render_itf
 from wavetank.report.mermaid import MAX_LINES, render_mermaid
-from wavetank.traces.trace_file import read_trace
 
 SPREAD = ("raft-R31-", "etcd-E17-", "full-R3-", "kube-K1-", "kube-C7-", "network-N1-")
 PARSE = "async (text) => (await mermaid.parse(text)).diagramType"

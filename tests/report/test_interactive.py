@@ -15,11 +15,11 @@ from tests.paths import ROOT
 from tests.report.browser import layout_problems, serious_axe_findings
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
-from wavetank.traces.replay import replay
-from wavetank.traces.trace_file import read_trace
-from wavetank.viewer.server import ViewerServer
-from wavetank.viewer.session import Session, empty_trace
-from wavetank.worlds import layer_named
+from wavetank.core.models import layer_named
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.report.viewer.server import ViewerServer
+from wavetank.report.viewer.session import Session, empty_trace
 
 
 def shipped(prefix):

@@ -10,7 +10,7 @@ import pytest
 
 from tests.report.browser import layout_problems, layout_problems_in_every_view
 from tests.shipped_traces import shipped_traces
-from wavetank.traces.trace_file import read_trace
+from wavetank.core.traces.trace_file import read_trace
 
 SPREAD = ("raft-R5-", "etcd-E17-", "full-R3-", "kube-A1-", "kube-C2-", "kube-G1-", "network-N1-")
 PATHS = (

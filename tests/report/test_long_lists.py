@@ -3,12 +3,12 @@
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
+from wavetank.core.scene import Fact
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.report.page_data import build_page_data
 from wavetank.report.relevance import Relevance
-from wavetank.traces.trace_file import read_trace
-from wavetank.views.scene import Fact
 
 
 def test_a_long_list_is_told_by_its_number_and_the_named_ones_first() -> None:

@@ -10,12 +10,12 @@ import pytest
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.page import SCRIPTS, render_page, write_page
 from wavetank.report.page_data import build_page_data
-from wavetank.support.errors import BadInput
-from wavetank.traces.replay import replay
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import read_trace
 
 
 @pytest.fixture(scope="module")

@@ -2,11 +2,11 @@
 
 from attrs import evolve
 
-from tests.explore.questions import invariant
+from tests.search.explore.questions import invariant
+from wavetank.core.traces.trace import Trace
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.work import CatchUp, Reconcile, Send
 from wavetank.report.terminal import format_counterexample
-from wavetank.traces.trace import Trace
 
 CONTROLLER = "deployment-controller"
 
@@ -17,7 +17,7 @@ def no_replica_sets(plane):
 
 def test_only_a_compound_action_names_its_small_step(monkeypatch):
     known = (invariant(no_replica_sets, of="kube"),)
-    monkeypatch.setattr("wavetank.traces.replay.invariants_for", lambda *_: known)
+    monkeypatch.setattr("wavetank.core.traces.replay.invariants_for", lambda *_: known)
     trace = Trace("kube", KubeConfig(), (CatchUp(CONTROLLER),), "no_replica_sets", ("one",))
     (line,) = (each for each in format_counterexample(trace) if "small step" in each)
     assert f"the API server handles the request from {CONTROLLER}: create ReplicaSet" in line

@@ -8,8 +8,12 @@ import pytest
 
 from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.core.models import layer_named
+from wavetank.core.scene import Fact, Lane
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.manifests import read_manifests
+from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.report.page_data import build_page_data, describe_driver
@@ -17,10 +21,6 @@ from wavetank.report.relevance import Relevance, order_lanes
 from wavetank.report.settings import describe_config
 from wavetank.report.step_text import MAX_LINE_LENGTH, truncate_line
 from wavetank.report.terminal import format_counterexample
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import read_trace
-from wavetank.views.scene import Fact, Lane
-from wavetank.worlds import layer_named
 
 REPR = re.compile(r"\w+\(\w+=|FrozenMap|ObjectMeta")
 """What a Python value looks like when nobody has put it into words."""

@@ -3,16 +3,16 @@
 import pytest
 from hypothesis import HealthCheck, Phase, settings
 
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.drivers.corpus import corpus_key, encode_actions, write_corpus
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named, world_names
+from wavetank.core.runs.shrink import shrink
 from wavetank.invariants import InvariantViolation
 from wavetank.model.raft.group.rules import Deliver, Sync, TimeOut
-from wavetank.runs.shrink import shrink
+from wavetank.search.walks.corpus import corpus_key, encode_actions, write_corpus
 from wavetank.stateful import ModelMachine
 from wavetank.stateful.any_model import machine_for, run_machine
 from wavetank.stateful.statistics import NothingTested, take_totals
-from wavetank.worlds import layer_named, world_names
 
 
 def machine(name: str):

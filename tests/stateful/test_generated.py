@@ -5,8 +5,8 @@ from hypothesis import settings
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from wavetank import strategies
+from wavetank.core.support.errors import BadInput
 from wavetank.stateful import KubeMachine, NetworkMachine
-from wavetank.support.errors import BadInput
 
 QUICK = settings(
     max_examples=30, stateful_step_count=3, deadline=None, database=None, derandomize=True

@@ -14,10 +14,10 @@ from hypothesis.stateful import (
 )
 
 from tests.stateful.apps import counterexample, deployment, kinds, run_test
-from wavetank.drivers.scripts import Script
-from wavetank.drivers.strategy_values import choose_example
+from wavetank.core.support.errors import BadInput
 from wavetank.stateful import within_seconds
-from wavetank.support.errors import BadInput
+from wavetank.stateful.scripts import Script
+from wavetank.stateful.strategy_values import choose_example
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

@@ -10,11 +10,11 @@ from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
-from wavetank.hunts.request import HuntRequest
 from wavetank.invariants.checker import Checker
-from wavetank.model.worlds.kube import KUBE
-from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.hunts.request import HuntRequest
+from wavetank.search.scenarios.search import ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario
 from wavetank.stateful import KubeMachine, screening
 from wavetank.stateful.scenario_draws import read_scenario, write_scenario
 from wavetank.stateful.statistics import take_totals

@@ -6,9 +6,9 @@ from hypothesis.stateful import invariant, precondition, rule, run_state_machine
 
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank import Deployment, always, sometimes
+from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning
 from wavetank.stateful.statistics import NothingTested, take_totals
-from wavetank.support.errors import BadInput
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

@@ -6,9 +6,9 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import counterexample, deployment, kinds, run_test
 from wavetank import Deployment, KubeConfig
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import replay
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine, within_seconds
-from wavetank.support.errors import BadInput
-from wavetank.traces.replay import replay
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

@@ -16,17 +16,17 @@ from hypothesis.stateful import (
 )
 
 from wavetank import ConfigMap, Deployment, Job, Node, Pod, RaftConfig
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.invariants import InvariantViolation
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.work import CatchUp
-from wavetank.runs.run import Run
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
 from wavetank.stateful.any_model import machine_for
-from wavetank.support.errors import BadInput
-from wavetank.traces.replay import replay
-from wavetank.traces.trace_file import dump_trace, load_trace
-from wavetank.worlds import layer_named
 
 JOB = """
 apiVersion: batch/v1

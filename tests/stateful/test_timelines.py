@@ -10,11 +10,11 @@ from hypothesis.stateful import Bundle, consumes, initialize, invariant, rule
 
 from tests.stateful.apps import BUDGET, counterexample, deployment, kinds, run_test
 from wavetank import Deployment, Node, Pod
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.cluster.failures import Crash
 from wavetank.stateful import FullMachine, NetworkMachine
-from wavetank.support.errors import BadInput
-from wavetank.traces.replay import replay
-from wavetank.traces.trace_file import dump_trace, load_trace
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

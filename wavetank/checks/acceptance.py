@@ -11,9 +11,9 @@ from wavetank.checks.finding_types import all_finding_types
 from wavetank.checks.findings import ManifestFinding, SimilarObjects, describe_similar
 from wavetank.checks.locations import ObjectIndex, format_location, object_index
 from wavetank.checks.runner import CheckResult
-from wavetank.inventory.workloads import kind_and_key_of, pod_of
+from wavetank.core.support.errors import did_you_mean, truncate_name
 from wavetank.manifests import Manifests
-from wavetank.support.errors import did_you_mean, truncate_name
+from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
 
 ACCEPT_ANNOTATION = "wavetank.dev/accept"
 """A comma-separated list of the ids of findings that are accepted for this object."""

@@ -16,13 +16,13 @@ from wavetank.checks.fixes.proposals import PROPOSERS, Subject
 from wavetank.checks.fixes.verification import Effect, Trial, try_fix
 from wavetank.checks.rules.affinity_terms import UNSATISFIABLE
 from wavetank.checks.severities import lower_if_routine
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.cluster.config import KubeConfig
 
 OUTAGES = frozenset({"drain-outage", "rollout-outage", "zone-loss-outage", "node-loss-outage"})

@@ -15,17 +15,17 @@ from wavetank.invariants.network.network_policy import pod_to_service_calls_succ
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.calls import Call, template_pod
-from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import Call, template_pod
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.calls import CallService
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.forwarding import destination
 from wavetank.model.same import once
 from wavetank.model.services.resolver import search_domains, service_queries
-from wavetank.model.world import Action
 
 
 @once

@@ -10,12 +10,12 @@ from attrs import field, frozen
 
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.findings import FAIL_LEVELS
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.format_versions import UNVERSIONED, check_format_version
+from wavetank.core.support.namespaces import check_namespace
 from wavetank.manifests.files import read_texts
 from wavetank.manifests.located_yaml import Located, parse_documents
 from wavetank.manifests.repository import ReadOptions
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.support.format_versions import UNVERSIONED, check_format_version
-from wavetank.support.namespaces import check_namespace
 
 CONFIG_NAME = ".wavetank.yaml"
 

@@ -18,22 +18,22 @@ from wavetank.checks.routine_operations import OperationsResult
 from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests, why_not_simulated
 from wavetank.checks.upgrade.plan import plan_upgrade, with_surroundings
 from wavetank.checks.upgrade.releases import plan_releases
-from wavetank.extensions import loaded_extensions
+from wavetank.core.extensions import loaded_extensions
+from wavetank.core.support.deadlines import time_limit
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.installation import node_port_conflicts
-from wavetank.inventory.kinds import describe_unchecked_input
-from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.documents import digest_of
+from wavetank.manifests.inventory.installation import node_port_conflicts
+from wavetank.manifests.inventory.kinds import describe_unchecked_input
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedError
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.read import Extent
 from wavetank.manifests.releases import releases_of
 from wavetank.manifests.repository import Environment, Renderer, read_repository
 from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
-from wavetank.support.deadlines import time_limit
-from wavetank.support.errors import BadInput
 
 MAX_NAMED_ENVIRONMENTS = 3
 

@@ -13,21 +13,21 @@ from attrs import field, frozen
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.placeholders import next_image
+from wavetank.manifests.inventory.placeholders import next_image
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service, ServicePort
-from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.cluster.traffic import Ask, Browse, url_of
 from wavetank.model.cluster.users import Drain, RollOut
 from wavetank.model.cluster.work import CatchUp
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.forwarding import destination
 from wavetank.model.services.ingress import ways_of
-from wavetank.model.world import Action
 
 MAX_EXPERIMENT_PODS = 120
 """The most pods in an experiment. With more, the finding gets no reproduction."""

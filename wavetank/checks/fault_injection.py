@@ -11,22 +11,22 @@ from attrs import evolve
 
 from wavetank.checks.partitions import is_large
 from wavetank.checks.small_cluster import estimate_pods
-from wavetank.drivers.action_sampler import ActionSampler
-from wavetank.drivers.random_walk import EPISODE_LENGTHS, draw_swarm_weights, run_episode
-from wavetank.extensions import invariants_for
-from wavetank.hunts.budget import Budget as HuntBudget
-from wavetank.hunts.hunt import HuntOptions as SearchOptions
-from wavetank.hunts.hunt import HuntProgress, HuntResult, hunt
-from wavetank.hunts.timeline_runs import TimelineRuns
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import MANIFESTS_WORLD, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.support.deadlines import time_limit
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.convergence import NotConverged
+from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.runs.run import Run
-from wavetank.support.deadlines import time_limit
-from wavetank.support.errors import BadInput
-from wavetank.variants.convergence import NotConverged
-from wavetank.variants.restrictions import Restrictions
-from wavetank.worlds import MANIFESTS_WORLD, layer_named
+from wavetank.search.hunts.budget import Budget as HuntBudget
+from wavetank.search.hunts.hunt import HuntOptions as SearchOptions
+from wavetank.search.hunts.hunt import HuntProgress, HuntResult, hunt
+from wavetank.search.hunts.timeline_runs import TimelineRuns
+from wavetank.search.walks.action_sampler import ActionSampler
+from wavetank.search.walks.random_walk import EPISODE_LENGTHS, draw_swarm_weights, run_episode
 
 MAX_HUNT_FINDINGS = 5
 

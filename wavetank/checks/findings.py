@@ -12,12 +12,12 @@ from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType, finding_type
 from wavetank.checks.fixes.edits import Edit
 from wavetank.checks.operations import OperationKind
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
 )
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.traces.trace import Trace
 
 
 class Severity(Enum):

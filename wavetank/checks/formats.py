@@ -25,9 +25,9 @@ from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import STDIN_NAME, format_location, object_index
 from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import encode_scope, format_scope
+from wavetank.core.traces.trace import Trace
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.unread import Obstacle
-from wavetank.traces.trace import Trace
 from wavetank.version import __version__
 
 SARIF_LEVELS = {

@@ -16,21 +16,21 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.neighbourhood import AMBIENT_KINDS
 from wavetank.checks.severities import lower_if_routine
-from wavetank.inventory.counterparts import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.counterparts import (
     find_counterpart,
     find_unlisted_file,
     is_own_part,
     namesakes_of,
 )
-from wavetank.inventory.generated_secrets import generated_secrets
-from wavetank.inventory.outside_changes import (
+from wavetank.manifests.inventory.generated_secrets import generated_secrets
+from wavetank.manifests.inventory.outside_changes import (
     has_unread_values,
     is_named_by_tool,
     may_be_added_at_admission,
 )
-from wavetank.inventory.suppliers import find_declaration, find_supplier, find_unread_part
-from wavetank.inventory.workloads import kind_and_key_of, selected_workloads, split_title
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.suppliers import find_declaration, find_supplier, find_unread_part
+from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads, split_title
 from wavetank.manifests.read import Extent
 from wavetank.manifests.releases import releases_of
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import UNRESTRICTED, Restrictions
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.support.errors import BadInput
-from wavetank.variants.restrictions import UNRESTRICTED, Restrictions
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 

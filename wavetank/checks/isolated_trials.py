@@ -14,7 +14,9 @@ from attrs import evolve, frozen
 from wavetank.checks.experiment import ExperimentStep, drain_first_node
 from wavetank.checks.operations import OperationKind, RoutineOperation
 from wavetank.checks.small_cluster import isolate_objects
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.behaviours import parse_behaviours
+from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
     pod_of,
@@ -24,8 +26,6 @@ from wavetank.inventory.workloads import (
     with_replicas_at_most,
     workloads_of,
 )
-from wavetank.manifests import Manifests
-from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of

@@ -10,16 +10,16 @@ from attrs import evolve
 
 from wavetank.checks.finding_types import invariant_of_finding
 from wavetank.checks.findings import ManifestFinding
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.invariants.statements import (
     facts_of,
 )
-from wavetank.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
 from wavetank.manifests.located_yaml import Located, SourceLocation
 from wavetank.model.same import recent
-from wavetank.traces.trace import Trace
 
 STDIN_NAME = "standard input"
 """The ``file`` of a location in standard input."""

@@ -13,8 +13,8 @@ from wavetank.checks.locations import format_location
 from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import format_scope, qualify_pass
 from wavetank.checks.severities import ROUTINE_NOTES
+from wavetank.core.support.log_commands import escape_log_commands
 from wavetank.invariants.plurals import format_count
-from wavetank.support.log_commands import escape_log_commands
 
 MAX_TYPES, MAX_PER_TYPE, MAX_CHARS = 8, 3, 600
 """The most types of finding, findings of each, and characters of one statement."""

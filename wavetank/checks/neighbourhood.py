@@ -8,14 +8,14 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.invariants.feasibility.problem import affinity_of
-from wavetank.inventory.placeholders import config_references
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.placeholders import config_references
+from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
     pod_of,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.selectors import matches

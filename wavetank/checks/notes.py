@@ -17,8 +17,8 @@ from attrs import frozen
 from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
 from wavetank.checks.locations import STDIN_NAME, ObjectIndex, format_location, object_index
 from wavetank.checks.severities import ROUTINE_NOTES, has_one_pod
-from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 
 ONE_POD_EVENTS = {
     "drain-outage": "drain",

@@ -59,8 +59,8 @@ from wavetank.invariants.statements import (
     facts_of,
     reasons_in,
 )
-from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment

@@ -11,7 +11,7 @@ from attrs import evolve, frozen
 
 from wavetank.checks.experiment import rollout_action
 from wavetank.checks.shapes import pod_size, workload_shapes
-from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
@@ -24,8 +24,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.kubectl import WORKLOADS
 from wavetank.model.cluster.rare_wishes import SwitchOff
 from wavetank.model.cluster.users import Drain, Scale
+from wavetank.model.interface import Action
 from wavetank.model.sorts import NodeName
-from wavetank.model.world import Action
 
 ZONE_KEY = "topology.kubernetes.io/zone"
 

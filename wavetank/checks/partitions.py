@@ -13,7 +13,8 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.small_cluster import estimate_pods, isolate_objects
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import (
     Workload,
     daemon_sets_of,
     kind_and_key_of,
@@ -21,7 +22,6 @@ from wavetank.inventory.workloads import (
     with_replicas_at_most,
     workloads_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.config import KubeConfig

@@ -21,6 +21,7 @@ from wavetank.checks.placing.confirm import confirm_placement
 from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, solve_question
 from wavetank.checks.placing.states import placement_inputs
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility import (
     FeasibilityResult,
     Feasible,
@@ -36,17 +37,16 @@ from wavetank.invariants.feasibility.transforms import cordon_nodes
 from wavetank.invariants.statements import (
     facts_of,
 )
-from wavetank.inventory.demand import PodDemand
-from wavetank.inventory.installation import without_idle_hooks
-from wavetank.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
+from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.installation import without_idle_hooks
+from wavetank.manifests.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries
 from wavetank.model.same import Same
-from wavetank.support.errors import BadInput
 
 MAX_CONFIRMED_PODS = 10_000
 """The number of pods up to which the model's scheduler also confirms a placement."""

@@ -12,7 +12,7 @@ from wavetank.invariants.statements import (
     Reason,
     facts_of,
 )
-from wavetank.inventory.workloads import pod_of
+from wavetank.manifests.inventory.workloads import pod_of
 from wavetank.model.api.carried import within
 
 WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"

@@ -10,20 +10,20 @@ from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, Name
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.small_cluster import MAX_SMALL_CLUSTER_NODES, estimate_pods, isolate_objects
 from wavetank.checks.timeline import summarize_run
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.statements import (
     Reason,
     facts_of,
 )
-from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
+from wavetank.manifests.inventory.workloads import kind_and_key_of, with_replicas_at_most
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.runs.run import Run
-from wavetank.traces.record import build_trace
-from wavetank.worlds import layer_named
 
 MAX_REPLICAS = 4
 """The most replicas of each workload, in experiments where the number does not matter."""

@@ -26,16 +26,23 @@ from wavetank.checks.operations import (
 )
 from wavetank.checks.partitions import ClusterPartition
 from wavetank.checks.timeline import summarize_run
-from wavetank.extensions import invariants_for
-from wavetank.hunts.hunt import HuntProgress
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS, hang_watchdog
+from wavetank.core.support.deadlines import time_limit
+from wavetank.core.support.forking import forked_map
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.operations.object_intent import is_checked_in_isolation
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     facts_of,
 )
-from wavetank.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
@@ -43,15 +50,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.kubectl import kind_and_key
 from wavetank.model.cluster.users import RollOut
-from wavetank.model.world import Model
-from wavetank.runs.run import Run
-from wavetank.runs.shrink import shrink
-from wavetank.runs.step_failures import IMPLICIT_INVARIANTS, hang_watchdog
-from wavetank.support.deadlines import time_limit
-from wavetank.support.forking import forked_map
-from wavetank.traces.record import build_trace
-from wavetank.traces.trace import Trace
-from wavetank.worlds import OPERATIONS_WORLD, layer_named
+from wavetank.model.interface import Model
+from wavetank.search.hunts.hunt import HuntProgress
 
 MAX_WARM_UP_ROUNDS = 20
 """The number of fair rounds after which a cluster that has not converged is used as it is."""

@@ -43,32 +43,32 @@ from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
 from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.checks.upgrade.plan import Upgrade
-from wavetank.extensions import loaded_extensions
-from wavetank.hunts.budget import Budget as HuntBudget
-from wavetank.hunts.hunt import HuntProgress, HuntResult
+from wavetank.core.extensions import loaded_extensions
+from wavetank.core.models import MANIFESTS_WORLD, layer_named
+from wavetank.core.runs.step_failures import hang_watchdog
+from wavetank.core.support.deadlines import time_limit
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import UNRESTRICTED
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
-from wavetank.inventory.configuration import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.configuration import (
     build_kube_config,
     describe_excess_pods,
     describe_unsimulated_kinds,
 )
-from wavetank.inventory.installation import as_installed
-from wavetank.inventory.kinds import (
+from wavetank.manifests.inventory.installation import as_installed
+from wavetank.manifests.inventory.kinds import (
     SIMULATED_KINDS,
     describe_unchecked_input,
     list_skipped_workloads,
 )
-from wavetank.inventory.nodes import with_default_spreading
-from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.nodes import with_default_spreading
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
 from wavetank.manifests.repository import Renderer
 from wavetank.manifests.unread import Obstacle, Unread
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.runs.step_failures import hang_watchdog
-from wavetank.support.deadlines import time_limit
-from wavetank.support.errors import BadInput
-from wavetank.variants.restrictions import UNRESTRICTED
-from wavetank.worlds import MANIFESTS_WORLD, layer_named
+from wavetank.search.hunts.budget import Budget as HuntBudget
+from wavetank.search.hunts.hunt import HuntProgress, HuntResult
 
 EXCLUDED_FROM_HUNT = (CHURN, PODS_REJECTED, NO_VOLUME, TWO_SCALERS)
 """Objects with these findings are left out of the hunt, which would only find them again."""

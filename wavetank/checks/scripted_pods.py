@@ -7,17 +7,22 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.inventory.workloads import Workload, pod_of, with_pod_spec, with_replicas_at_most
 from wavetank.manifests.behaviours import parse_behaviours
+from wavetank.manifests.inventory.workloads import (
+    Workload,
+    pod_of,
+    with_pod_spec,
+    with_replicas_at_most,
+)
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.world import Action
 
 
 def _image_of(container: Container) -> str:

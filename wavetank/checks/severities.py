@@ -12,8 +12,8 @@ from attrs import evolve
 
 from wavetank.checks.findings import ManifestFinding, Remedy, Severity
 from wavetank.checks.locations import object_index
-from wavetank.inventory.workloads import selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import selected_workloads
 
 
 class RoutineNote(NamedTuple):

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.inventory.workloads import kind_and_key_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.codec import decode
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.selectors import LabelSelector, matches

@@ -11,6 +11,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
+from wavetank.core.runs.run import Run
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.operations.diagnosis import container_statuses_of
@@ -32,9 +33,8 @@ from wavetank.model.cluster.users import (
     Scale,
 )
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Requested
-from wavetank.model.world import Action
-from wavetank.runs.run import Run
 
 SCALED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 

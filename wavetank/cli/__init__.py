@@ -5,6 +5,8 @@ internal error, 130 interrupted. ``serve -- COMMAND`` passes on the exit code of
 
 The last line of output is the result. Each command has its own module. Only the requested one is
 imported, and none for ``--help``.
+
+This is the only package that prints. May import: every package except ``plugin`` and ``compat``.
 """
 
 from __future__ import annotations
@@ -25,10 +27,10 @@ from typing import Any, NamedTuple
 
 from wavetank.cli.command_parser import CommandParser, finish_command, leaf_parsers, subcommands_of
 from wavetank.cli.streams import as_plain_text, discard_output, tolerate_closed_pipes
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
-from wavetank.support.input_warnings import on_warning
-from wavetank.support.interrupts import sigterm_as_interrupt
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
+from wavetank.core.support.input_warnings import on_warning
+from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.version import __version__
 
 DESCRIPTION = "Simulate and model-check Kubernetes, etcd and Raft."
@@ -273,7 +275,7 @@ def _run(arguments: Sequence[str]) -> int:
 def _dispatch(options: argparse.Namespace) -> int:
     """Run the command. An ``exit()`` call in a user's extension is reported as invalid input."""
     from wavetank.cli.terminal import Verbosity, verbosity
-    from wavetank.support.namespaces import default_namespace
+    from wavetank.core.support.namespaces import default_namespace
 
     try:
         with (
@@ -369,7 +371,7 @@ def _is_malformed_invariant(error: BaseException) -> bool:
 
 def _extension_location(error: BaseException) -> str | None:
     """Return the error's location in a user's extension, or None if none was running."""
-    extensions = sys.modules.get("wavetank.extensions")
+    extensions = sys.modules.get("wavetank.core.extensions")
     place: str | None = None
     if extensions is not None:
         place = extensions.find_extension_frame(error.__traceback__)

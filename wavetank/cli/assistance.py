@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from wavetank.cli.command_parser import leaf_parsers, subcommands_of
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 
 SHELLS = ("bash", "zsh", "fish", "tcsh")
 
@@ -89,9 +89,9 @@ def print_completion(options: argparse.Namespace) -> int:
 def _values_by_metavar() -> dict[str, Sequence[str]]:
     """Return the names to offer for an argument, by its metavar."""
     from wavetank.cli.catalogue import all_invariants
-    from wavetank.defects.bank import all_defects
-    from wavetank.variants.restrictions import USER_OPERATIONS, fault_labels
-    from wavetank.worlds import layer_named, variants_of, world_names
+    from wavetank.core.defects.bank import all_defects
+    from wavetank.core.models import layer_named, variants_of, world_names
+    from wavetank.core.variants.restrictions import USER_OPERATIONS, fault_labels
 
     models = world_names()
     return {

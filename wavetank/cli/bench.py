@@ -22,21 +22,21 @@ from wavetank.cli.options import (
     positive_int,
 )
 from wavetank.cli.terminal import print_line, print_result, print_table, progress
-from wavetank.defects.bank import all_defects, defect_named
-from wavetank.extensions import load_extensions
-from wavetank.hunts import DRIVER_NAMES, WALK
-from wavetank.hunts.kill_table import (
+from wavetank.core.defects.bank import all_defects, defect_named
+from wavetank.core.extensions import load_extensions
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import save_trace
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.renamed import released_name
+from wavetank.search.hunts import DRIVER_NAMES, WALK
+from wavetank.search.hunts.kill_table import (
     DetectionCache,
     DetectionResult,
     build_benchmark_request,
     summarize_detections,
     without_defect,
 )
-from wavetank.hunts.request import HuntRequest
-from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import released_name
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import save_trace
+from wavetank.search.hunts.request import HuntRequest
 
 EPILOG = """\
 examples:

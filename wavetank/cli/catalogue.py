@@ -6,11 +6,11 @@ from collections.abc import Iterable
 
 from attrs import frozen
 
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import all_worlds, layer_named
+from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.invariant import Invariant
-from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
-from wavetank.support.discovery import subcomponent_of
-from wavetank.worlds import all_worlds, layer_named
 
 
 @frozen

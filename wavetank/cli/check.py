@@ -63,18 +63,18 @@ from wavetank.cli.options import (
 from wavetank.cli.repository_options import add_repository_options, read_options_of
 from wavetank.cli.streams import as_plain_text
 from wavetank.cli.terminal import is_verbose, logged_status, print_line
-from wavetank.extensions import load_extensions
-from wavetank.hunts.budget import Budget
+from wavetank.core.extensions import load_extensions
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.namespaces import default_namespace
+from wavetank.core.traces.replay import level_of
+from wavetank.core.traces.saving import SaveResult, save_traces
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_keys
 from wavetank.manifests.repository import Renderer
 from wavetank.report.hunt_summary import covered_as_json
-from wavetank.support.errors import BadInput, did_you_mean
-from wavetank.support.log_commands import escape_log_commands
-from wavetank.support.namespaces import default_namespace
-from wavetank.traces.replay import level_of
-from wavetank.traces.saving import SaveResult, save_traces
-from wavetank.traces.trace import Trace
+from wavetank.search.hunts.budget import Budget
 
 EPILOG = """\
 examples:

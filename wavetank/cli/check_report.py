@@ -18,16 +18,16 @@ from wavetank.checks.scope import count_unread, format_scope, qualify_pass
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.cli.options import format_skipped
 from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
-from wavetank.hunts.hunt import HuntProgress
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import fault_limits
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import facts_of
-from wavetank.inventory.nodes import describe_generated_nodes
+from wavetank.manifests.inventory.nodes import describe_generated_nodes
 from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
 from wavetank.report.hunt_summary import format_covered
 from wavetank.report.terminal import format_counterexample, replay_command
-from wavetank.traces.trace import Trace
-from wavetank.variants.restrictions import fault_limits
+from wavetank.search.hunts.hunt import HuntProgress
 
 WIDTH = 120
 """Lines are wrapped at this width, because CI logs do not wrap them between words."""

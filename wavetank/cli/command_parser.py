@@ -7,7 +7,7 @@ import textwrap
 from collections.abc import Iterator, Mapping
 from typing import Any, NoReturn
 
-from wavetank.support.errors import BadInput
+from wavetank.core.support.errors import BadInput
 
 
 class HelpFormatter(argparse.HelpFormatter):
@@ -50,7 +50,7 @@ class CommandParser(argparse.ArgumentParser):
         matches: list[Any] = super()._get_option_tuples(option_string)
         if len(matches) < 2:
             return matches
-        from wavetank.compat.flags import released_flag
+        from wavetank.cli.released_flags import released_flag
 
         old = released_flag(self.prog.partition(" ")[2], option_string.partition("=")[0])
         visible = [each for each in matches if each[0].help is not argparse.SUPPRESS]

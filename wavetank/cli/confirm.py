@@ -12,16 +12,16 @@ from attrs import asdict
 
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import print_line, print_result, print_stderr, status
-from wavetank.extensions import load_extensions
-from wavetank.real import DEFAULT_REPEATS
-from wavetank.real.releases import Release, find_release
-from wavetank.support.errors import BadInput
-from wavetank.support.extras import require_package
-from wavetank.traces.trace_file import read_trace
-from wavetank.variants.restrictions import parse_names
+from wavetank.core.extensions import load_extensions
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.extras import require_package
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.core.variants.restrictions import parse_names
+from wavetank.programs.kubernetes import DEFAULT_REPEATS
+from wavetank.programs.kubernetes.releases import Release, find_release
 
 if TYPE_CHECKING:
-    from wavetank.real.confirm import Confirmation
+    from wavetank.programs.kubernetes.confirm import Confirmation
 
 EPILOG = """\
 examples:
@@ -71,7 +71,7 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Re-enact each trace, and print its verdict."""
     require_package("confirm", "h11")
-    from wavetank.real.confirm import Verdict
+    from wavetank.programs.kubernetes.confirm import Verdict
 
     if options.repeats < 1:
         raise BadInput(f"--repeats {options.repeats}: expected 1 or more")
@@ -103,7 +103,7 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _confirm_file(path: Path, release: Release, options: argparse.Namespace) -> Confirmation:
-    from wavetank.real.confirm import confirm
+    from wavetank.programs.kubernetes.confirm import confirm
 
     trace, components = read_trace(path), parse_names(options.components)
     with status(f"re-enacting {path.name}"):

@@ -8,8 +8,8 @@ from typing import Any
 
 from wavetank.cli.conform_report import add_suite_parser, run_suite
 from wavetank.cli.record_apiserver import add_record_options, record, write_baseline
+from wavetank.core.support.errors import BadInput
 from wavetank.model.apiserver.release import RELEASES, V1_20
-from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
@@ -62,7 +62,7 @@ def run(options: argparse.Namespace) -> int:
         return show_scorecard(options.paths, as_json=options.format == "json")
     if not options.paths:
         raise BadInput("expected a recording: wavetank conform apiserver FILE")
-    from wavetank.conform.kubernetes.suite import ApiServerSuite
+    from wavetank.selftest.conformance.kubernetes.suite import ApiServerSuite
 
     suite = ApiServerSuite(options.release, options.http)
     if options.record is not None:

@@ -18,8 +18,8 @@ from wavetank.cli.conform_report import (
     write_recording,
 )
 from wavetank.cli.options import add_alias
-from wavetank.conform.suite import load_suite
-from wavetank.support.errors import BadInput
+from wavetank.core.support.errors import BadInput
+from wavetank.selftest.conformance.suite import load_suite
 
 EPILOG = """\
 examples:
@@ -97,7 +97,7 @@ def _record(options: argparse.Namespace) -> None:
 
 def record_cluster(plots: Sequence[Any], folder: Path, path: Path, seed: int) -> list[Any]:
     """Write and return the recording. After an interrupt it has the rounds that were complete."""
-    from wavetank.conform.cluster.recorder import record_scenarios, run_control_plane
+    from wavetank.selftest.conformance.cluster.recorder import record_scenarios, run_control_plane
 
     def record() -> Generator[list[Any], None, None]:
         with run_control_plane(folder, plots[0].besides) as proxy:
@@ -116,7 +116,7 @@ def record_cluster(plots: Sequence[Any], folder: Path, path: Path, seed: int) ->
 
 
 def _read_scripted_scenarios(options: argparse.Namespace) -> list[Any]:
-    from wavetank.conform.cluster.scripts import read_script
+    from wavetank.selftest.conformance.cluster.scripts import read_script
 
     every = [plot for path in options.script for plot in read_script(path)]
     plots = [each for each in every if any(text in each.name for text in options.only or [""])]
@@ -129,7 +129,7 @@ def _read_scripted_scenarios(options: argparse.Namespace) -> list[Any]:
 
 def generate_scenarios(themes: Sequence[str], seed: int, count: int, rounds: int) -> list[Any]:
     """Return ``count`` random scenarios, cycling through these themes or else through all."""
-    from wavetank.conform.cluster.themes import generate_scenario, load_themes
+    from wavetank.selftest.conformance.cluster.themes import generate_scenario, load_themes
 
     known = load_themes()
     check_themes(themes, known)

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite
-from wavetank.conform.suite import load_suite
+from wavetank.selftest.conformance.suite import load_suite
 
 HELP = "Replay recorded decisions of Kubernetes controllers"
 

@@ -15,8 +15,8 @@ from wavetank.cli.conform_scheduler import record_scheduler
 from wavetank.cli.options import add_format_option
 from wavetank.cli.record_apiserver import record_random_requests
 from wavetank.cli.terminal import print_line, print_result, status
-from wavetank.conform.suite import load_suite
-from wavetank.support.errors import BadInput
+from wavetank.core.support.errors import BadInput
+from wavetank.selftest.conformance.suite import load_suite
 
 HELP = "Record new random inputs on a real control plane, and print how often the model agrees"
 
@@ -71,7 +71,7 @@ def add_to(suites: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Record and replay each suite, and print one row for each."""
-    from wavetank.conform.kubernetes.record.real_server import require_programs
+    from wavetank.selftest.conformance.kubernetes.record.real_server import require_programs
 
     if options.seed is None:
         options.seed = secrets.randbelow(10**6)

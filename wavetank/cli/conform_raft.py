@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_report import add_suite_parser, run_suite
-from wavetank.conform.suite import load_suite
+from wavetank.selftest.conformance.suite import load_suite
 
 EPILOG = """\
 examples:

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 from wavetank.cli.options import add_format_option
 from wavetank.cli.terminal import is_verbose, print_line, print_result, status
 from wavetank.cli.terminal import print_table as show_table
-from wavetank.conform.json_lines import new_recording
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.selftest.conformance.json_lines import new_recording
 
 if TYPE_CHECKING:
-    from wavetank.conform.suite import Suite
+    from wavetank.selftest.conformance.suite import Suite
 
 DEFAULT_DIFFERENCES = 5
 """Default number of differences in the text output."""

@@ -35,8 +35,8 @@ def add_to(suites: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Record first if requested, then replay each scene up to its first difference."""
-    from wavetank.conform.scenes.script import bundled_scenes
-    from wavetank.conform.scenes.suite import ScenesSuite
+    from wavetank.selftest.conformance.scenes.script import bundled_scenes
+    from wavetank.selftest.conformance.scenes.suite import ScenesSuite
 
     suite = ScenesSuite(options.only)
     if options.record is not None:
@@ -46,7 +46,7 @@ def run(options: argparse.Namespace) -> int:
 
 def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     """Write the recording. After an interrupt it has the scenes that were complete."""
-    from wavetank.conform.scenes.recorder import record_scenes
+    from wavetank.selftest.conformance.scenes.recorder import record_scenes
 
     names = [each["name"] for each in scenes]
     write_recording(

@@ -13,7 +13,7 @@ from wavetank.cli.conform_report import (
     run_suite,
     write_recording,
 )
-from wavetank.conform.suite import load_suite
+from wavetank.selftest.conformance.suite import load_suite
 
 HELP = "Replay recorded decisions of kube-scheduler, plugin by plugin"
 
@@ -58,7 +58,7 @@ def run(options: argparse.Namespace) -> int:
 
 def record_scheduler(folder: Path, path: Path, seed: int, count: int) -> None:
     """Write the recording. After an interrupt it has the decisions that were complete."""
-    from wavetank.conform.scheduler.recorder import record_decisions
+    from wavetank.selftest.conformance.scheduler.recorder import record_decisions
 
     write_recording(
         path,

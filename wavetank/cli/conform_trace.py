@@ -10,9 +10,9 @@ from typing import Any
 
 from wavetank.cli.conform_report import add_suite_parser, run_suite
 from wavetank.cli.options import add_alias
-from wavetank.conform.raft_trace import MAX_STATES
-from wavetank.conform.suite import load_suite
-from wavetank.support.errors import BadInput
+from wavetank.core.support.errors import BadInput
+from wavetank.selftest.conformance.raft_trace import MAX_STATES
+from wavetank.selftest.conformance.suite import load_suite
 
 EPILOG = """\
 examples:
@@ -68,7 +68,7 @@ def add_to(suites: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Validate each file and print the results."""
-    from wavetank.conform.raft_trace.validate import Assumptions
+    from wavetank.selftest.conformance.raft_trace.validate import Assumptions
 
     for name in ("max_inflight", "states"):
         given = getattr(options, name)

@@ -13,7 +13,7 @@ from wavetank.cli.conform_report import (
     run_suite,
     write_recording,
 )
-from wavetank.conform.suite import load_suite
+from wavetank.selftest.conformance.suite import load_suite
 
 EPILOG = """\
 examples:
@@ -39,7 +39,7 @@ def add_to(suites: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Record first if requested, then compare the decisions."""
     if options.record is not None:
-        from wavetank.conform.validation.recorder import record_mutations
+        from wavetank.selftest.conformance.validation.recorder import record_mutations
 
         check_counts(options, "rounds")
         lines = record_mutations(options.record, options.etcd, options.seed, options.rounds)

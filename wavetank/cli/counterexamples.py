@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.terminal import print_line
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.report.terminal import format_counterexample, replay_command
-from wavetank.traces.trace import Trace
 
 if TYPE_CHECKING:
-    from wavetank.hunts.harm import Harm
+    from wavetank.search.hunts.harm import Harm
 
 
 def print_counterexample(

@@ -35,32 +35,37 @@ from wavetank.cli.options import (
     warn_of_unused_extensions,
 )
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
-from wavetank.defects.bank import defect_named, is_applicable_to
-from wavetank.defects.defect import Defect
-from wavetank.explore.bounds import UNBOUNDED_ACTIONS, build_search_problem
-from wavetank.explore.explore import ExplorationResult, SearchMode, explore
-from wavetank.explore.search import ProgressCallback, SearchLimits, SearchOptions, SearchResult
-from wavetank.explore.space import SAFETY_KINDS, SearchProblem
-from wavetank.extensions import invariant_named, invariants_for, level_named, load_extensions
-from wavetank.invariants.invariant import Kind
-from wavetank.invariants.plurals import format_count
-from wavetank.proofs.refinement import (
+from wavetank.core.defects.bank import defect_named, is_applicable_to
+from wavetank.core.defects.defect import Defect
+from wavetank.core.extensions import invariant_named, invariants_for, level_named, load_extensions
+from wavetank.core.models import DEFAULT_WORLD, layer_named
+from wavetank.core.proofs.refinement import (
     format_tally,
     is_refinement,
     refinement_invariants,
     summarize,
     take_tally,
 )
+from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.traces.saving import save_traces
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.plurals import format_count
 from wavetank.report.search_summary import (
     format_search_result,
     format_search_stats,
     search_result_to_json,
 )
-from wavetank.support.errors import BadInput, truncate_name
-from wavetank.traces.saving import save_traces
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import read_trace
-from wavetank.worlds import DEFAULT_WORLD, layer_named
+from wavetank.search.explore.bounds import UNBOUNDED_ACTIONS, build_search_problem
+from wavetank.search.explore.explore import ExplorationResult, SearchMode, explore
+from wavetank.search.explore.search import (
+    ProgressCallback,
+    SearchLimits,
+    SearchOptions,
+    SearchResult,
+)
+from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem
 
 EPILOG = """\
 examples:

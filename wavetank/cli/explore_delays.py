@@ -8,17 +8,17 @@ import json
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import budget_of, reject_options, trace_folder_of, warn_if_unsaved
 from wavetank.cli.terminal import is_verbose, logged_status, print_line, print_result
-from wavetank.defects.defect import Defect
-from wavetank.explore.bounds import UNBOUNDED_ACTIONS, action_labels
-from wavetank.explore.delays.search import explore_delays, is_user_operation
-from wavetank.explore.space import SearchProblem
+from wavetank.core.defects.defect import Defect
+from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.traces.saving import save_traces
 from wavetank.report.delay_summary import (
     delay_result_to_json,
     format_delay_progress,
     format_delay_result,
 )
-from wavetank.support.errors import BadInput, truncate_name
-from wavetank.traces.saving import save_traces
+from wavetank.search.explore.bounds import UNBOUNDED_ACTIONS, action_labels
+from wavetank.search.explore.delays.search import explore_delays, is_user_operation
+from wavetank.search.explore.space import SearchProblem
 
 MAX_DELAYS = 20
 """Largest bound. Each deviation multiplies the number of schedules by the length of the run."""

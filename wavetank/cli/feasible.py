@@ -17,12 +17,12 @@ from wavetank.checks.placement import PlacementReport, decide_placement, read_de
 from wavetank.checks.placing.questions import ALL_WORKLOADS, Question
 from wavetank.cli.options import add_format_option, add_namespace_option, add_timeout_option
 from wavetank.cli.terminal import print_line, print_result, print_table, status
+from wavetank.core.support.deadlines import timer
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
 from wavetank.invariants.feasibility.deadline import OutOfTime, start_deadline
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.plurals import format_count
-from wavetank.support.deadlines import timer
-from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.terminal import is_quiet, print_stderr
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace import Trace
 from wavetank.report.output_file import resolve_output
-from wavetank.support.errors import BadInput
-from wavetank.traces.trace import Trace
 
 _SEVERITY_LABELS = {"wrong": "problem"}
 

@@ -44,24 +44,24 @@ from wavetank.cli.terminal import (
     progress,
 )
 from wavetank.cli.tour import TOUR_TRACES, run_tour
-from wavetank.drivers.corpus import read_corpus, write_corpus
-from wavetank.extensions import load_extensions
-from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
-from wavetank.hunts.coverage import ReachedConditions, report_coverage
-from wavetank.hunts.hunt import HuntProgress
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.extensions import load_extensions
+from wavetank.core.models import DEFAULT_WORLD, world_named, world_names
+from wavetank.core.support.bundled_files import is_existing_path
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.traces.saving import ProvisionalTraces, why_not_writable
+from wavetank.core.variants.restrictions import parse_names
 from wavetank.report.hunt_summary import (
     format_hunt_summary,
 )
-from wavetank.support.bundled_files import is_existing_path
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.support.input_warnings import report_warning
-from wavetank.traces.saving import ProvisionalTraces, why_not_writable
-from wavetank.variants.restrictions import parse_names
-from wavetank.worlds import DEFAULT_WORLD, world_named, world_names
+from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
+from wavetank.search.hunts.coverage import ReachedConditions, report_coverage
+from wavetank.search.hunts.hunt import HuntProgress
+from wavetank.search.hunts.request import HuntRequest
+from wavetank.search.walks.corpus import read_corpus, write_corpus
 
 if TYPE_CHECKING:
-    from wavetank.hunts.parallel import TaskPool
+    from wavetank.search.hunts.parallel import TaskPool
 
 EPILOG = """\
 examples:
@@ -291,7 +291,7 @@ def run(options: argparse.Namespace) -> int:
         if is_default and not _is_worth_workers(order):
             result = order.carry_out(findings, on_progress)
         else:
-            from wavetank.hunts.parallel import ParallelHunt, run_parallel_hunt
+            from wavetank.search.hunts.parallel import ParallelHunt, run_parallel_hunt
 
             job = ParallelHunt(order, arguments, tuple(options.extensions), findings)
             workers = _workers_for(options)[0]
@@ -311,8 +311,8 @@ def run(options: argparse.Namespace) -> int:
 
 def _workers_for(options: argparse.Namespace) -> tuple[TaskPool | None, int]:
     """Return the pool that the options ask for, or None, and how many tasks it runs at once."""
-    from wavetank.hunts.dask_pool import DaskPool
-    from wavetank.hunts.process_pool import ProcessPool, usable_cores
+    from wavetank.search.hunts.dask_pool import DaskPool
+    from wavetank.search.hunts.process_pool import ProcessPool, usable_cores
 
     if options.dask:
         return (cluster := DaskPool(options.dask)), max(cluster.threads, 1)

@@ -20,14 +20,15 @@ from wavetank.cli.terminal import (
     print_result,
     status,
 )
-from wavetank.conditions.report import ConditionReport, format_components, format_gaps
-from wavetank.explore.bounds import action_labels
-from wavetank.hunts.harm import Harm, search_for_harm
-from wavetank.hunts.hunt import HuntResult
+from wavetank.core.conditions.report import ConditionReport, format_components, format_gaps
+from wavetank.core.models import layer_named
+from wavetank.core.proofs.refinement import format_tally, is_refinement, summarize
+from wavetank.core.traces.replay import level_of
+from wavetank.core.traces.saving import SaveResult, save_traces
+from wavetank.core.variants.renamed import released_variant
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_keys, name_list_keys
-from wavetank.proofs.refinement import format_tally, is_refinement, summarize
 from wavetank.report.hunt_summary import (
     covered_as_json,
     format_covered,
@@ -38,10 +39,9 @@ from wavetank.report.hunt_summary import (
     format_unused_actions,
     hunt_exit_code,
 )
-from wavetank.traces.replay import level_of
-from wavetank.traces.saving import SaveResult, save_traces
-from wavetank.variants.renamed import released_variant
-from wavetank.worlds import layer_named
+from wavetank.search.explore.bounds import action_labels
+from wavetank.search.hunts.harm import Harm, search_for_harm
+from wavetank.search.hunts.hunt import HuntResult
 
 MAX_LISTED_COMPONENTS = 5
 """With more components than this, ``--coverage`` lists unreached conditions only with ``-v``."""
@@ -105,7 +105,7 @@ def _combinations(result: HuntResult) -> tuple[list[dict[str, Any]], list[str]]:
     """Return the coverage of combinations, as JSON data and as the lines of a table."""
     if result.scenarios is None:
         return [], []
-    from wavetank.scenarios.combination_report import combination_report, format_combinations
+    from wavetank.search.scenarios.combination_report import combination_report, format_combinations
 
     rows = combination_report(result.scenarios.combinations)
     return [asdict(row) for row in rows], format_combinations(rows)

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.terminal import print_line, print_result, status
-from wavetank.real.install import choose_version, find_installer, install
+from wavetank.programs.kubernetes.install import choose_version, find_installer, install
 
 EPILOG = """\
 examples:

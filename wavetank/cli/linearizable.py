@@ -19,13 +19,16 @@ from wavetank.cli.options import (
     positive_int,
 )
 from wavetank.cli.terminal import is_quiet, print_line, print_result
-from wavetank.histories.jepsen import (
+from wavetank.core.histories.jepsen import (
     History,
     describe_operation,
     draw_timeline,
     parse_history,
     read_text,
 )
+from wavetank.core.support.deadlines import time_limit
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_warnings import report_warning
 from wavetank.invariants.histories.conflict import find_minimal_conflict
 from wavetank.invariants.histories.offline import (
     LinearizabilityResult,
@@ -34,9 +37,6 @@ from wavetank.invariants.histories.offline import (
 )
 from wavetank.invariants.histories.specifications import REGISTER_SPEC
 from wavetank.invariants.plurals import format_count
-from wavetank.support.deadlines import time_limit
-from wavetank.support.errors import BadInput
-from wavetank.support.input_warnings import report_warning
 
 EPILOG = """\
 examples:
@@ -198,8 +198,8 @@ def _find_history_files(path: Path) -> Iterator[Path]:
 def _read_history(file: Path, *, watch_caches: bool) -> History:
     text = read_text(file)
     if "wavetank trace" in text and TRACE_PATTERN.search(text):
-        from wavetank.api_histories import history_of_trace
-        from wavetank.traces.trace_file import read_trace
+        from wavetank.core.histories.api_histories import history_of_trace
+        from wavetank.core.traces.trace_file import read_trace
 
         return history_of_trace(read_trace(file), str(file), watch_caches=watch_caches)
     if watch_caches:

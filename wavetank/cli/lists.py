@@ -20,24 +20,36 @@ import attrs
 from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, summary_of
 from wavetank.cli.options import add_extension_option, add_format_option, add_model_option
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wrap_line
-from wavetank.defects.bank import all_defects, defect_named, is_applicable_to
-from wavetank.defects.confirmations import (
+from wavetank.core.defects.bank import all_defects, defect_named, is_applicable_to
+from wavetank.core.defects.confirmations import (
     confirmations_of,
     describe_confirmation,
     title_with_confirmation,
 )
-from wavetank.defects.defect import Anomaly, Defect
-from wavetank.explore.bounds import action_labels, default_settings
-from wavetank.extensions import load_extensions
+from wavetank.core.defects.defect import Anomaly, Defect
+from wavetank.core.extensions import load_extensions
+from wavetank.core.models import (
+    World,
+    all_worlds,
+    layer_named,
+    variants_of,
+    world_named,
+    world_names,
+)
+from wavetank.core.support.discovery import subcomponent_of
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.variants.renamed import released_variant
+from wavetank.core.variants.restrictions import (
+    UNRESTRICTED,
+    USER_OPERATIONS,
+    fault_labels,
+    fault_limits,
+)
 from wavetank.invariants.invariant import Invariant, Kind, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.proofs import PROVED_PARTS
 from wavetank.invariants.renamed import name_list_keys, present_name, released_name
-from wavetank.support.discovery import subcomponent_of
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.variants.renamed import released_variant
-from wavetank.variants.restrictions import UNRESTRICTED, USER_OPERATIONS, fault_labels, fault_limits
-from wavetank.worlds import World, all_worlds, layer_named, variants_of, world_named, world_names
+from wavetank.search.explore.bounds import action_labels, default_settings
 
 MODELS_EPILOG = """\
 examples:

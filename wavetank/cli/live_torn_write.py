@@ -8,9 +8,9 @@ from pathlib import Path
 from attrs import asdict
 
 from wavetank.cli.terminal import print_line, print_result, status
-from wavetank.live.torn_write import TornWriteRun, run_torn_write
-from wavetank.real_etcd.server import version_of
+from wavetank.programs.etcd.server import version_of
 from wavetank.report.verdicts import VERDICTS
+from wavetank.selftest.etcd_faults.torn_write import TornWriteRun, run_torn_write
 
 TITLES = {True: "torn write", False: "control (whole write)"}
 

@@ -19,8 +19,8 @@ from wavetank.cli.options import (
     positive_int,
 )
 from wavetank.cli.terminal import print_line, print_result, print_table, status
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
-from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:
@@ -115,16 +115,16 @@ def add_to(tables: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Test each mutant with the selected detectors; print the survivors and the table."""
-    from wavetank.mutants.campaign import (
+    from wavetank.selftest.mutants.campaign import (
         MODEL_DIR,
         VerdictCache,
         find_model_files,
         run_campaign,
         sample_mutations,
     )
-    from wavetank.mutants.oracles import SKIPPED_TRIAL_PREFIX
-    from wavetank.mutants.recorded import recordings_in
-    from wavetank.mutants.requests import MutationTestRequest
+    from wavetank.selftest.mutants.oracles import SKIPPED_TRIAL_PREFIX
+    from wavetank.selftest.mutants.recorded import recordings_in
+    from wavetank.selftest.mutants.requests import MutationTestRequest
 
     judges = options.by or [*(["recordings"] if options.recordings else []), "invariants"]
     if "recordings" in judges and not options.recordings:
@@ -184,7 +184,7 @@ def run(options: argparse.Namespace) -> int:
 
 def _print_results(tested: Sequence[Any], judges: Sequence[str]) -> None:
     """Print each surviving mutant as a diff, then the table by file."""
-    from wavetank.mutants.campaign import format_diff
+    from wavetank.selftest.mutants.campaign import format_diff
 
     for each in tested:
         if not each.is_noticed:
@@ -223,7 +223,7 @@ def _count_mutants(tested: Iterable[Any], judges: Sequence[str]) -> list[str]:
 
 def _to_json(result: Any) -> dict[str, Any]:
     """Return a mutant and its results as JSON data."""
-    from wavetank.mutants.campaign import format_diff
+    from wavetank.selftest.mutants.campaign import format_diff
 
     mutation = result.mutation
     return {

@@ -19,17 +19,17 @@ from wavetank.cli.operator_manifests import (
 )
 from wavetank.cli.options import budget_of, parse_fault_kinds, trace_folder_of, warn
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
-from wavetank.extensions import invariant_named, invariants_for, level_named, loaded_extensions
-from wavetank.hunts import DEFAULT_BUDGET
+from wavetank.core.extensions import invariant_named, invariants_for, level_named, loaded_extensions
+from wavetank.core.models import layer_named
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.replay import level_of
+from wavetank.core.traces.saving import SaveResult, save_traces
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_keys
 from wavetank.report.terminal import replay_command
 from wavetank.report.verdicts import VERDICTS
-from wavetank.support.errors import BadInput
-from wavetank.traces.replay import level_of
-from wavetank.traces.saving import SaveResult, save_traces
-from wavetank.traces.trace import Trace
-from wavetank.worlds import layer_named
+from wavetank.search.hunts import DEFAULT_BUDGET
 
 MAX_TIMELINE_LINES = 24
 """Maximum number of timeline lines printed. Those near faults and user operations are kept."""
@@ -44,7 +44,7 @@ def import_runner() -> Any:
     Raises ``BadInput`` if a package of the ``operator`` extra is missing.
     """
     try:
-        from wavetank.operators import hunt
+        from wavetank.programs.operators import hunt
     except ModuleNotFoundError as error:
         if error.name != "h11":
             raise
@@ -57,7 +57,7 @@ def import_runner() -> Any:
 def hunt_operator(options: argparse.Namespace) -> int:
     """Hunt for a bug in the operator, print the result and save any counterexample."""
     runner = import_runner()
-    from wavetank.operators.script import read_script
+    from wavetank.programs.operators.script import read_script
 
     without = excluded_faults(options)
     budget = budget_of(options, DEFAULT_BUDGET)
@@ -92,15 +92,15 @@ def hunt_operator(options: argparse.Namespace) -> int:
 
 
 def _python_runner(operator: str, old: str | None) -> Any:
-    from wavetank.operators.program import OperatorProgram
-    from wavetank.operators.runner import PythonRunner
+    from wavetank.programs.operators.program import OperatorProgram
+    from wavetank.programs.operators.runner import PythonRunner
 
     return PythonRunner(OperatorProgram(operator), 0, OperatorProgram(old) if old else None)
 
 
 def excluded_faults(options: argparse.Namespace) -> tuple[str, ...]:
     """Return the fault types that ``--faults`` leaves out. Raises ``BadInput``."""
-    from wavetank.serve.fault_schedule import FAULT_TYPES
+    from wavetank.programs.serve.fault_schedule import FAULT_TYPES
 
     known = sorted({way.what for ways in FAULT_TYPES.values() for way in ways})
     injected = parse_fault_kinds("all" if options.faults is None else options.faults, known)
@@ -132,7 +132,7 @@ def _exit_code(result: Any) -> int:
 
 
 def _print_result(operator: str, result: Any, kept: SaveResult, old: str | None) -> None:
-    from wavetank.operators.request_text import format_names
+    from wavetank.programs.operators.request_text import format_names
 
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
         _print_output(found.outcome.output)
@@ -171,14 +171,14 @@ def _print_result(operator: str, result: Any, kept: SaveResult, old: str | None)
 
 def why_unanswered(attempts: Sequence[str]) -> str:
     """Return the reason and the remedy if the operator's calls got no answer, otherwise ""."""
-    from wavetank.operators.request_text import describe_no_answer
+    from wavetank.programs.operators.request_text import describe_no_answer
 
     return f"the operator {describe_no_answer(attempts)}" if attempts else ""
 
 
 def with_mocks(command: str) -> str:
     """Return a replay command with the files of the mocks, which only a retest needs."""
-    from wavetank.operators.mocks import has_mocks
+    from wavetank.programs.operators.mocks import has_mocks
 
     files = (str(each.path or each.given) for each in loaded_extensions() if has_mocks())
     missing = (each for each in map(shlex.quote, files) if f"--with {each}" not in command)
@@ -187,15 +187,15 @@ def with_mocks(command: str) -> str:
 
 def with_old_operator(command: str, plan: Any, old: str | None) -> str:
     """Return a replay command with ``--from``, if the plan has an upgrade."""
-    from wavetank.operators.lifecycle import UPGRADE
+    from wavetank.programs.operators.lifecycle import UPGRADE
 
     return f"{command} --from {shlex.quote(old)}" if old and UPGRADE in plan.errands else command
 
 
 def plan_to_retest(trace: Trace, path: Path, old: str | None) -> Any:
     """Return the plan of a trace. Raises ``BadInput`` if it needs an old operator."""
-    from wavetank.operators.lifecycle import UPGRADE
-    from wavetank.operators.plan import plan_of
+    from wavetank.programs.operators.lifecycle import UPGRADE
+    from wavetank.programs.operators.plan import plan_of
 
     plan = plan_of(trace, str(path))
     if UPGRADE in plan.errands and not old:
@@ -213,7 +213,7 @@ def print_fault_free_run(result: Any, options: argparse.Namespace) -> None:
 
 def print_untested(result: Any) -> None:
     """If nothing was found, print what was covered, and the signs that it was not enough."""
-    from wavetank.operators.request_text import format_names
+    from wavetank.programs.operators.request_text import format_names
 
     print_missing_rules(result.missing_rules)
     for note in result.coverage.notes:
@@ -265,7 +265,7 @@ def print_timeline(timeline: Sequence[tuple[float, str]], *, is_whole: bool = Fa
 
 def _without_bookkeeping(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
     """Leave out kopf's own writes, unless a fault hit them or they come last."""
-    from wavetank.operators.request_text import KOPF_STATE
+    from wavetank.programs.operators.request_text import KOPF_STATE
 
     following = (*(text for _, text in timeline[1:]), "  !")
     return [

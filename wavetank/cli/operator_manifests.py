@@ -7,11 +7,11 @@ from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.terminal import print_line
+from wavetank.core.support.errors import BadInput
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.support.errors import BadInput
 
 if TYPE_CHECKING:
-    from wavetank.operators.permissions import MissingRule
+    from wavetank.programs.operators.permissions import MissingRule
 
 
 def add_manager_options(parser: argparse.ArgumentParser) -> None:
@@ -32,8 +32,8 @@ def add_manager_options(parser: argparse.ArgumentParser) -> None:
 
 def load_cluster(options: argparse.Namespace) -> KubeConfig:
     """Load the manifests, and print whom the operator runs as. Raises ``BadInput``."""
-    from wavetank.operators.installation import load_operator_cluster
-    from wavetank.operators.manager import manager_of, operator_user
+    from wavetank.programs.operators.installation import load_operator_cluster
+    from wavetank.programs.operators.manager import manager_of, operator_user
 
     notes: list[str] = []
     config = load_operator_cluster(
@@ -59,7 +59,7 @@ def print_taken(options: argparse.Namespace, lines: Sequence[str]) -> None:
 
 def print_missing_rules(missing: Collection[MissingRule]) -> None:
     """Print the rules that the operator's role lacks, as YAML."""
-    from wavetank.operators.permissions import describe_missing_rules
+    from wavetank.programs.operators.permissions import describe_missing_rules
 
     for line in describe_missing_rules(missing):
         print_line(line)

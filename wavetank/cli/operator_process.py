@@ -36,16 +36,16 @@ from wavetank.cli.options import (
     warn_if_unsaved,
 )
 from wavetank.cli.terminal import logged_status, print_line, print_result
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.saving import SaveResult, save_traces
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.report.terminal import replay_command
 from wavetank.report.verdicts import VERDICTS
-from wavetank.support.errors import BadInput
-from wavetank.traces.saving import SaveResult, save_traces
-from wavetank.traces.trace import Trace
 
 if TYPE_CHECKING:
-    from wavetank.operators.hunt import OperatorHuntResult
-    from wavetank.operators.process.hunt import ProcessHunt
+    from wavetank.programs.operators.hunt import OperatorHuntResult
+    from wavetank.programs.operators.process.hunt import ProcessHunt
 
 DEFAULT_PROCESS_BUDGET = "2m"
 
@@ -117,11 +117,11 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
     With ``may_fork``, it uses all cores by default.
     """
     import_runner()
-    from wavetank.hunts.process_pool import usable_cores
-    from wavetank.operators.process.hunt import DEFAULT_IDLE_S, DEFAULT_PATIENCE_S
-    from wavetank.operators.process.parallel import ParallelProcessHunt
-    from wavetank.operators.script import read_script
-    from wavetank.serve.controller_selection import with_controllers
+    from wavetank.programs.operators.process.hunt import DEFAULT_IDLE_S, DEFAULT_PATIENCE_S
+    from wavetank.programs.operators.process.parallel import ParallelProcessHunt
+    from wavetank.programs.operators.script import read_script
+    from wavetank.programs.serve.controller_selection import with_controllers
+    from wavetank.search.hunts.process_pool import usable_cores
 
     if any(path.endswith(".py") for path in options.manifests):
         raise BadInput("--operator takes either a Python file or a command after --, not both")
@@ -184,7 +184,7 @@ def _old_command(options: argparse.Namespace) -> list[str]:
 
 def _isolate() -> bool:
     """Return whether each run gets its own network, and warn if not."""
-    from wavetank.operators.process.isolation import prepare_isolation
+    from wavetank.programs.operators.process.isolation import prepare_isolation
 
     if why := prepare_isolation():
         warn(f"the operator can reach the network, and runs are sequential: {why}")
@@ -222,7 +222,7 @@ def _print_details(
 
 
 def _print_clock(hunt: ProcessHunt) -> None:
-    from wavetank.operators.lifecycle import format_duration
+    from wavetank.programs.operators.lifecycle import format_duration
 
     if not hunt.why_real_time:
         idled = f", and one run was idle for {format_duration(hunt.idle)}" * hunt.has_idled
@@ -239,8 +239,8 @@ def _print_clock(hunt: ProcessHunt) -> None:
 def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     """Run the command several times with the user operations and faults of a trace."""
     import_runner()
-    from wavetank.operators.process.hunt import DEFAULT_PATIENCE_S, ProcessHunt
-    from wavetank.operators.script import ScriptedUser
+    from wavetank.programs.operators.process.hunt import DEFAULT_PATIENCE_S, ProcessHunt
+    from wavetank.programs.operators.script import ScriptedUser
 
     if options.operator:
         raise BadInput("--operator takes either a Python file or a command after --, not both")

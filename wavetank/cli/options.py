@@ -13,15 +13,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.streams import as_plain_text
-from wavetank.hunts import DRIVER_ALIASES
-from wavetank.hunts.budget import Budget, parse_seconds
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.search.hunts import DRIVER_ALIASES
+from wavetank.search.hunts.budget import Budget, parse_seconds
 
 if TYPE_CHECKING:
+    from wavetank.core.traces.saving import SaveResult
+    from wavetank.core.variants.restrictions import Restrictions
     from wavetank.manifests import Manifests
-    from wavetank.model.world import Model
-    from wavetank.traces.saving import SaveResult
-    from wavetank.variants.restrictions import Restrictions
+    from wavetank.model.interface import Model
 
 DEFAULT_TRACE_DIR = Path("traces")
 """Default directory for saved counterexamples."""
@@ -193,7 +193,7 @@ def add_restriction_options(parser: argparse.ArgumentParser) -> None:
 
 def restrictions_of(options: argparse.Namespace) -> Restrictions:
     """Return the restrictions that the user gave. Raises ``BadInput``."""
-    from wavetank.variants.restrictions import Restrictions, parse_fault_limits, parse_names
+    from wavetank.core.variants.restrictions import Restrictions, parse_fault_limits, parse_names
 
     return Restrictions(
         options.start_converged,
@@ -208,7 +208,7 @@ def parse_fault_kinds(text: str, known: Collection[str]) -> tuple[str, ...]:
 
     Returns members of ``known``. Raises ``BadInput``.
     """
-    from wavetank.variants.restrictions import fault_label, parse_names
+    from wavetank.core.variants.restrictions import fault_label, parse_names
 
     labelled = {fault_label(name): name for name in known}
     names = known if text.strip() == "all" else parse_names(text)
@@ -280,7 +280,7 @@ def trace_folder_of(options: argparse.Namespace, usual: Path = DEFAULT_TRACE_DIR
     A directory given with ``--save`` must be writable. If the default, ``usual``, is not, this only
     warns.
     """
-    from wavetank.traces.saving import why_not_writable
+    from wavetank.core.traces.saving import why_not_writable
 
     if options.no_save:
         return None
@@ -295,10 +295,10 @@ def trace_folder_of(options: argparse.Namespace, usual: Path = DEFAULT_TRACE_DIR
 
 def warn_of_unused_extensions(options: argparse.Namespace, layer: Model[Any]) -> None:
     """Warn of each ``--with`` file of which nothing applies to the model."""
-    from wavetank.defects.bank import defect_named, is_user_defect
-    from wavetank.extensions import why_unused
+    from wavetank.core.defects.bank import defect_named, is_user_defect
+    from wavetank.core.extensions import why_unused
     from wavetank.manifests.adapters import has_user_adapters
-    from wavetank.operators.mocks import has_mocks
+    from wavetank.programs.operators.mocks import has_mocks
 
     defect = getattr(options, "defect", None)
     if has_user_adapters() or (defect and is_user_defect(defect_named(defect))):

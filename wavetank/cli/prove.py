@@ -14,14 +14,14 @@ from wavetank.cli.options import (
     add_timeout_option,
 )
 from wavetank.cli.terminal import print_detail, print_line, print_result, status
-from wavetank.extensions import load_extensions
+from wavetank.core.extensions import load_extensions
+from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named, proof_names
+from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.invariants.plurals import format_count
-from wavetank.proofs.catalogue import DEFAULT_TIMEOUT, proof_named, proof_names
-from wavetank.support.errors import BadInput, truncate_name
 
 if TYPE_CHECKING:
+    from wavetank.core.proofs.prover import ProofResult
     from wavetank.invariants.proofs.language.system import Proof
-    from wavetank.proofs.prover import ProofResult
 
 EPILOG = """\
 examples:
@@ -60,7 +60,7 @@ def add_to(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Check the proofs, print each verdict and return the exit code."""
-    from wavetank.proofs.prover import prove
+    from wavetank.core.proofs.prover import prove
 
     load_extensions(options.extensions)
     proofs = [proof_named(name) for name in dict.fromkeys(options.names or proof_names())]

@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Any
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import reject_options, trace_folder_of, warn
 from wavetank.cli.terminal import logged_status, print_line, print_result
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.extras import require_package
+from wavetank.core.traces.saving import ProvisionalTraces, save_traces
+from wavetank.core.variants.restrictions import parse_names
 from wavetank.invariants.plurals import format_count
-from wavetank.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.support.extras import require_package
-from wavetank.traces.saving import ProvisionalTraces, save_traces
-from wavetank.variants.restrictions import parse_names
+from wavetank.search.hunts.request import HuntRequest
 
 if TYPE_CHECKING:
-    from wavetank.hunts.parallel import TaskPool
-    from wavetank.real.findings import RealFinding
-    from wavetank.real.hunt import RealHunt, Tally
+    from wavetank.programs.kubernetes.findings import RealFinding
+    from wavetank.programs.kubernetes.hunt import RealHunt, Tally
+    from wavetank.search.hunts.parallel import TaskPool
 
 _UNSUPPORTED = (
     *("defect", "variant", "plain", "samples", "driver", "corpus", "html", "refine", "no_hints"),
@@ -56,7 +56,7 @@ def hunt_real(
 ) -> int:
     """Run the hunt that ``words`` describe, print each finding as it comes, and save its trace."""
     require_package("--real", "h11")
-    from wavetank.real.hunt import run_real_hunt
+    from wavetank.programs.kubernetes.hunt import run_real_hunt
 
     folder, began = trace_folder_of(options), time.monotonic()
     hunt, request = _hunt_of(options, words)
@@ -98,12 +98,12 @@ def hunt_real(
 
 
 def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHunt, HuntRequest]:
-    from wavetank.real.cluster import obstacle_to, replaceable_components
-    from wavetank.real.hunt import RealHunt
-    from wavetank.real.invariants import is_always_checked
-    from wavetank.real.programs import PROGRAMS
-    from wavetank.real.releases import find_release, holds_release
-    from wavetank.real.trials import seeds_by_subject
+    from wavetank.programs.kubernetes.cluster import obstacle_to, replaceable_components
+    from wavetank.programs.kubernetes.hunt import RealHunt
+    from wavetank.programs.kubernetes.invariants import is_always_checked
+    from wavetank.programs.kubernetes.programs import PROGRAMS
+    from wavetank.programs.kubernetes.releases import find_release, holds_release
+    from wavetank.programs.kubernetes.trials import seeds_by_subject
 
     reject_options(options, "--real", _UNSUPPORTED)
     folders = [*options.real, *filter(holds_release, words["manifests"])]
@@ -150,8 +150,8 @@ def _versions(hunt: RealHunt) -> str:
 
 
 def _notes(finding: RealFinding) -> Iterator[str]:
-    from wavetank.defects.bank import defect_named
-    from wavetank.real.findings import REPEATS
+    from wavetank.core.defects.bank import defect_named
+    from wavetank.programs.kubernetes.findings import REPEATS
 
     cause = finding.cause
     counts = ((cause.release, finding.repeats), *finding.elsewhere)
@@ -162,7 +162,7 @@ def _notes(finding: RealFinding) -> Iterator[str]:
 
 
 def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
-    from wavetank.real.trials import seeds_by_subject
+    from wavetank.programs.kubernetes.trials import seeds_by_subject
 
     if not tally.judged:
         yield "Nothing was checked: no run with a request from a real component could be judged."
@@ -195,7 +195,7 @@ def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
 def _to_json(
     hunt: RealHunt, tally: Tally, paths: dict[Any, Path | None], invariants: int
 ) -> dict[str, Any]:
-    from wavetank.real.findings import REPEATS
+    from wavetank.programs.kubernetes.findings import REPEATS
 
     return {
         "releases": [each.version for each in hunt.releases],

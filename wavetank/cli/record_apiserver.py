@@ -10,9 +10,9 @@ from pathlib import Path
 
 from wavetank.cli.conform_report import check_counts, check_themes
 from wavetank.cli.terminal import status
-from wavetank.conform.json_lines import new_recording, read_json_lines
+from wavetank.core.support.errors import BadInput
 from wavetank.model.apiserver.release import Release
-from wavetank.support.errors import BadInput
+from wavetank.selftest.conformance.json_lines import new_recording, read_json_lines
 
 
 def add_record_options(parser: argparse.ArgumentParser) -> None:
@@ -56,14 +56,17 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
 
 def record(options: argparse.Namespace) -> None:
     """Write the recording. After an interrupt it has the sequences that were complete."""
-    from wavetank.conform.kubernetes.record.cases import (
+    from wavetank.selftest.conformance.kubernetes.record.cases import (
         group_by_plugins,
         needs_etcd_proxy,
         read_cases,
         record_cases,
     )
-    from wavetank.conform.kubernetes.record.real_server import release_of, run_api_server
-    from wavetank.conform.kubernetes.record.themes import THEMES, record_sequences
+    from wavetank.selftest.conformance.kubernetes.record.real_server import (
+        release_of,
+        run_api_server,
+    )
+    from wavetank.selftest.conformance.kubernetes.record.themes import THEMES, record_sequences
 
     path: Path = options.paths[0]
     if len(options.paths) > 1 or path.exists() or not path.parent.is_dir():
@@ -96,8 +99,8 @@ def record(options: argparse.Namespace) -> None:
 
 def record_random_requests(folder: Path, path: Path, seed: int, count: int) -> None:
     """Record the kube-apiserver in this folder, on every theme that works with any etcd."""
-    from wavetank.conform.kubernetes.record.real_server import run_api_server
-    from wavetank.conform.kubernetes.record.themes import THEMES, record_sequences
+    from wavetank.selftest.conformance.kubernetes.record.real_server import run_api_server
+    from wavetank.selftest.conformance.kubernetes.record.themes import THEMES, record_sequences
 
     def lines() -> Generator[str, None, None]:
         with run_api_server(str(folder / "kube-apiserver")) as server:
@@ -117,8 +120,8 @@ def _append_lines(path: Path, lines: Generator[str, None, None], total: str) -> 
 
 def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:
     """Write a copy of these recordings with baseline marks."""
-    from wavetank.conform.kubernetes.baseline import mark_responses
-    from wavetank.conform.kubernetes.recording import parse_sequence
+    from wavetank.selftest.conformance.kubernetes.baseline import mark_responses
+    from wavetank.selftest.conformance.kubernetes.recording import parse_sequence
 
     marked = []
     with new_recording(new) as lines:

@@ -12,19 +12,16 @@ from wavetank.cli.operator import replay_operator
 from wavetank.cli.operator_process import add_process_options, has_command, replay_process
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wait_for_enter
-from wavetank.defects.bank import put_back
-from wavetank.defects.confirmations import title_with_confirmation
-from wavetank.defects.defect import Anomaly
-from wavetank.extensions import load_extensions
-from wavetank.invariants.plurals import format_count
-from wavetank.report.configuration import format_configuration
-from wavetank.report.step_text import describe_calm_phase, format_rule_calls, truncate_line
-from wavetank.report.terminal import STALE_TRACE_ADVICE, VERDICT_TEXT, format_loop, is_folded
-from wavetank.support.bundled_files import is_bundled
-from wavetank.support.errors import BadInput
-from wavetank.traces.controllers import only_needed_controllers
-from wavetank.traces.disturbances import why_nothing_is_tested
-from wavetank.traces.replay import (
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.confirmations import title_with_confirmation
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.extensions import load_extensions
+from wavetank.core.scene import diff_cards
+from wavetank.core.support.bundled_files import is_bundled
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.controllers import only_needed_controllers
+from wavetank.core.traces.disturbances import why_nothing_is_tested
+from wavetank.core.traces.replay import (
     ReplayResult,
     ReplayStep,
     defect_of,
@@ -34,10 +31,13 @@ from wavetank.traces.replay import (
     replay_steps,
     run_enabled_steps,
 )
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import read_trace, refresh_trace, save_trace
-from wavetank.views import scene_of
-from wavetank.views.scene import diff_cards
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import read_trace, refresh_trace, save_trace
+from wavetank.invariants.plurals import format_count
+from wavetank.report.configuration import format_configuration
+from wavetank.report.model_views import scene_of
+from wavetank.report.step_text import describe_calm_phase, format_rule_calls, truncate_line
+from wavetank.report.terminal import STALE_TRACE_ADVICE, VERDICT_TEXT, format_loop, is_folded
 
 EPILOG = """\
 examples:

@@ -6,8 +6,8 @@ import argparse
 from collections.abc import Sequence
 from pathlib import Path
 
+from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.manifests.repository import ReadOptions
-from wavetank.support.errors import BadInput, truncate_name
 
 
 def add_repository_options(parser: argparse.ArgumentParser) -> None:

@@ -10,9 +10,9 @@ from rich.table import Table
 from rich.text import Text
 
 from wavetank.cli.terminal import print_result, print_table
-from wavetank.conform.kubernetes.exchanges import read_exchanges
-from wavetank.conform.kubernetes.storage_states import StorageState, count_states
 from wavetank.invariants.plurals import format_count
+from wavetank.selftest.conformance.kubernetes.exchanges import read_exchanges
+from wavetank.selftest.conformance.kubernetes.storage_states import StorageState, count_states
 
 
 def show_scorecard(paths: Sequence[Path], *, as_json: bool) -> int:

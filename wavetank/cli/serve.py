@@ -24,12 +24,12 @@ from wavetank.cli.options import (
     warn,
 )
 from wavetank.cli.terminal import print_line, print_result
-from wavetank.extensions import load_extensions
+from wavetank.core.extensions import load_extensions
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.extras import require_package
+from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.support.watchdog import release, watch
 from wavetank.invariants.plurals import format_count
-from wavetank.support.errors import BadInput
-from wavetank.support.extras import require_package
-from wavetank.support.interrupts import defer_interrupts
-from wavetank.support.watchdog import release, watch
 
 MODEL_NAMES = {"kube": "kube", "full": "full", "served": "kube", "served-full": "full"}
 """The models that can be served, also by the names that their traces have."""
@@ -173,10 +173,10 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Serve until the client command exits or the process is interrupted."""
     require_package("serve", "h11")
-    from wavetank.serve.cluster import serving
-    from wavetank.serve.faults import FaultOptions, parse_fault, validate_fault_names
-    from wavetank.serve.recorded_session import divergences_by_client, read_session
-    from wavetank.serve.webhook_client import parse_service_port
+    from wavetank.programs.serve.cluster import serving
+    from wavetank.programs.serve.faults import FaultOptions, parse_fault, validate_fault_names
+    from wavetank.programs.serve.recorded_session import divergences_by_client, read_session
+    from wavetank.programs.serve.webhook_client import parse_service_port
 
     if not 0 <= options.port < 65536:
         raise BadInput(f"--port {options.port}: expected a port from 0 to 65535")
@@ -282,8 +282,8 @@ def _fault_client(options: argparse.Namespace, seed: int | None) -> str:
 
 def _random_faults(options: argparse.Namespace) -> tuple[int | None, tuple[str, ...]]:
     """Return the seed of the random faults (None for no faults), and the faults to leave out."""
-    from wavetank.serve.fault_schedule import FAULT_TYPES, LEADER_LOSS, USER
-    from wavetank.serve.faults import OPERATOR_ONLY_FAULTS
+    from wavetank.programs.serve.fault_schedule import FAULT_TYPES, LEADER_LOSS, USER
+    from wavetank.programs.serve.faults import OPERATOR_ONLY_FAULTS
 
     if options.faults is None:
         if options.seed is not None:

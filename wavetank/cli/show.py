@@ -19,17 +19,17 @@ from wavetank.cli.options import (
     warn,
 )
 from wavetank.cli.terminal import print_line, print_result
-from wavetank.extensions import load_extensions
+from wavetank.core.extensions import load_extensions
+from wavetank.core.models import layer_named, world_names
+from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.controllers import only_needed_controllers
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import needs_users_code, read_trace
+from wavetank.core.variants.restrictions import UNRESTRICTED, cluster_config
 from wavetank.invariants.plurals import format_count
 from wavetank.report.output_file import resolve_output, write_atomically
-from wavetank.support.bundled_files import is_bundled, resolve_bundled
-from wavetank.support.errors import BadInput
-from wavetank.traces.controllers import only_needed_controllers
-from wavetank.traces.replay import replay
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import needs_users_code, read_trace
-from wavetank.variants.restrictions import UNRESTRICTED, cluster_config
-from wavetank.worlds import layer_named, world_names
 
 EPILOG = """\
 examples:
@@ -149,9 +149,9 @@ def _describes_a_start(options: argparse.Namespace) -> bool:
 
 
 def _serve(options: argparse.Namespace) -> int:
-    from wavetank.support.interrupts import sigterm_as_interrupt
-    from wavetank.viewer.server import ViewerServer
-    from wavetank.viewer.session import Session
+    from wavetank.core.support.interrupts import sigterm_as_interrupt
+    from wavetank.report.viewer.server import ViewerServer
+    from wavetank.report.viewer.session import Session
 
     if options.output is not None or options.format != "html":
         raise BadInput("--interactive serves a page; it takes neither --output nor --format")
@@ -184,8 +184,8 @@ def _is_trace(path: Path) -> bool:
 
 def _starting_trace(options: argparse.Namespace) -> Trace:
     """Return the trace given, or one without actions for the model and the manifests given."""
-    from wavetank.defects.bank import defect_named, is_applicable_to, put_back
-    from wavetank.viewer.session import empty_trace
+    from wavetank.core.defects.bank import defect_named, is_applicable_to, put_back
+    from wavetank.report.viewer.session import empty_trace
 
     files, model = list(options.files), options.model
     if any(map(_is_trace, files)):
@@ -221,7 +221,7 @@ def _starting_trace(options: argparse.Namespace) -> Trace:
 def _config_of_manifests(default: Any, paths: list[str], model: str) -> Any:
     from attrs import evolve
 
-    from wavetank.inventory.configuration import load_manifest_world
+    from wavetank.manifests.inventory.configuration import load_manifest_world
 
     if cluster_config(default) is None:
         raise BadInput(f"the {model} model does not run manifests; use kube, network or full")

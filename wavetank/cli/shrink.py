@@ -11,21 +11,21 @@ from attrs import evolve
 
 from wavetank.cli.options import add_extension_option, add_format_option, warn_if_unsaved
 from wavetank.cli.terminal import print_line, print_result
-from wavetank.defects.bank import put_back
-from wavetank.extensions import invariant_named, load_extensions
+from wavetank.core.defects.bank import put_back
+from wavetank.core.extensions import invariant_named, load_extensions
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.controllers import only_needed_controllers
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.replay import defect_of, machine_of, reject_real_trace, replay
+from wavetank.core.traces.saving import save_traces
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import read_trace, trace_name
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.plurals import format_count
 from wavetank.report.terminal import format_counterexample
-from wavetank.runs.run import Run
-from wavetank.runs.shrink import shrink
-from wavetank.support.errors import BadInput
-from wavetank.traces.controllers import only_needed_controllers
-from wavetank.traces.record import build_trace
-from wavetank.traces.replay import defect_of, machine_of, reject_real_trace, replay
-from wavetank.traces.saving import save_traces
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import read_trace, trace_name
-from wavetank.worlds import layer_named
 
 EPILOG = """\
 examples:

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, TextIO
 
-from wavetank.support.log_commands import escape_log_commands
+from wavetank.core.support.log_commands import escape_log_commands
 
 CONTROL_ESCAPES = {
     **{code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))},

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from rich.console import Console
     from rich.table import Table
 
-    from wavetank.hunts.hunt import HuntProgress
+    from wavetank.search.hunts.hunt import HuntProgress
 
 COMMAND_PATTERN = re.compile(r"(^|:)\s*(wavetank|pytest|kubectl|export|pip) |^\s*saved: ")
 """Matches a line that ends in a command or a path to copy, which must not be wrapped."""

@@ -18,17 +18,17 @@ from attrs import define, evolve, field
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import warn_if_unsaved
 from wavetank.cli.terminal import is_verbose, print_detail, print_line, print_result, progress
-from wavetank.defects.confirmations import title_with_confirmation
-from wavetank.hunts.budget import Budget
-from wavetank.hunts.hunt import HuntResult
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.defects.confirmations import title_with_confirmation
+from wavetank.core.models import world_named, world_names
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.plurals import format_count
 from wavetank.model.values import frozen
 from wavetank.report.hunt_summary import describe_defect, format_hunt_summary
 from wavetank.report.verdicts import VERDICTS
-from wavetank.support.bundled_files import resolve_bundled
-from wavetank.traces.saving import save_traces
-from wavetank.worlds import world_named, world_names
+from wavetank.search.hunts.budget import Budget
+from wavetank.search.hunts.hunt import HuntResult
+from wavetank.search.hunts.request import HuntRequest
 
 CLEAN_SECONDS = 20.0
 """Time limit for an unmodified model. The step limit normally applies first, so the figures are the

@@ -12,6 +12,18 @@ from typing import Any
 
 import attrs
 
+from wavetank.checks.whatif.evaluation import Evaluation
+from wavetank.checks.whatif.load import load_cluster
+from wavetank.checks.whatif.questions import (
+    VERBS,
+    VERBS_BY_OPTION,
+    WhatIfQuestion,
+    resolve_question,
+    validate_question,
+)
+from wavetank.checks.whatif.result import ScheduleStep, WhatIfResult, abbreviate_names
+from wavetank.checks.whatif.simulation import CannotRun
+from wavetank.checks.whatif.time_estimate import TooSlow
 from wavetank.cli.options import (
     add_alias,
     add_extension_option,
@@ -23,7 +35,11 @@ from wavetank.cli.options import (
     warn_if_unsaved,
 )
 from wavetank.cli.terminal import logged_status, print_line, print_result, print_stderr
-from wavetank.extensions import load_extensions
+from wavetank.core.extensions import load_extensions
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.deadlines import deadline
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
@@ -33,22 +49,6 @@ from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.memory import DEFAULT
 from wavetank.report.terminal import replay_command
-from wavetank.support.bundled_files import resolve_bundled
-from wavetank.support.deadlines import deadline
-from wavetank.support.errors import BadInput
-from wavetank.traces.saving import save_traces
-from wavetank.whatif.evaluation import Evaluation
-from wavetank.whatif.load import load_cluster
-from wavetank.whatif.questions import (
-    VERBS,
-    VERBS_BY_OPTION,
-    WhatIfQuestion,
-    resolve_question,
-    validate_question,
-)
-from wavetank.whatif.result import ScheduleStep, WhatIfResult, abbreviate_names
-from wavetank.whatif.simulation import CannotRun
-from wavetank.whatif.time_estimate import TooSlow
 
 EPILOG = """\
 questions:

@@ -1,5 +1,7 @@
-"""Backward compatibility with earlier releases: deprecated import paths and names.
+"""Keeping the programs of earlier releases working: deprecated import paths, names and adapters.
 
-The paths are listed in ``aliases.txt``. Other packages import only the tables and warnings, and
-``in_process/`` (operators without a sandbox) from two deprecated methods.
+``aliases.txt`` lists former modules and names, and ``members.txt`` former attributes and keywords.
+``imports`` applies them. The other modules adapt calls whose signature has changed.
+
+May import: every package. No package imports this one; ``wavetank/__init__.py`` installs its hooks.
 """

@@ -11,8 +11,8 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.model.world import Action, Model, Row
-from wavetank.runs.run import Run
+from wavetank.core.runs.run import Run
+from wavetank.model.interface import Action, Model, Row
 
 W = TypeVar("W")
 

@@ -8,13 +8,13 @@ from attrs import evolve
 
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.rejected_pods import fix_for_rejection, with_rejection_first
+from wavetank.checks.whatif.problems import ADVICE_BY_REASON, DEFAULT_ADVICE
 from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, Rejection
 from wavetank.invariants.statements import Reason, state
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.whatif.problems import ADVICE_BY_REASON, DEFAULT_ADVICE
 
 REPLACEMENTS = {
-    "ADVICE": "wavetank.whatif.problems:ADVICE_BY_REASON",
+    "ADVICE": "wavetank.checks.whatif.problems:ADVICE_BY_REASON",
     "advise_on_rejection": "wavetank.checks.rejected_pods:fix_for_rejection",
     "explain_rejection": "wavetank.checks.rejected_pods:with_rejection_first",
 }

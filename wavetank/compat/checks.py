@@ -9,8 +9,8 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.rules import containers, declared, misconfigurations, missing_pods, rollouts
 from wavetank.checks.shortages import restate_reasons
-from wavetank.inventory.runtime_objects import has_named_creator
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.runtime_objects import has_named_creator
 
 REPLACEMENTS = {"": "wavetank.checks.rules:declared"}
 

@@ -1,6 +1,6 @@
 """Deprecated names from before the conformance suites had one interface.
 
-New code uses :mod:`wavetank.conform.suite`.
+New code uses :mod:`wavetank.selftest.conformance.suite`.
 """
 
 from __future__ import annotations
@@ -14,12 +14,16 @@ from attrs import frozen
 
 from wavetank.cli import conform_controllers, conform_scheduler
 from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, print_table, run_suite
-from wavetank.conform.controllers.decision import DecisionCase, DecisionKind, DecisionResult
-from wavetank.conform.controllers.decision_files import DECISION_KINDS
-from wavetank.conform.controllers.suite import ControllersSuite, Row, rows_by_kind
-from wavetank.conform.scheduler.decisions import SCHEDULER_DECISION
-from wavetank.conform.scheduler.suite import rows_by_plugin
-from wavetank.conform.suite import Report, load_suite
+from wavetank.selftest.conformance.controllers.decision import (
+    DecisionCase,
+    DecisionKind,
+    DecisionResult,
+)
+from wavetank.selftest.conformance.controllers.decision_files import DECISION_KINDS
+from wavetank.selftest.conformance.controllers.suite import ControllersSuite, Row, rows_by_kind
+from wavetank.selftest.conformance.scheduler.decisions import SCHEDULER_DECISION
+from wavetank.selftest.conformance.scheduler.suite import rows_by_plugin
+from wavetank.selftest.conformance.suite import Report, load_suite
 
 
 @frozen

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from wavetank.checks.hunt_options import NO_FAULTS
-from wavetank.hunts.fault_filter import fault_names
+from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.support.errors import BadInput, did_you_mean
+from wavetank.search.hunts.fault_filter import fault_names
 
 
 def parse_faults(text: str) -> FrozenMap[str, int]:

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 from hypothesis.internal.conjecture.providers import HypothesisProvider
 
 from wavetank.compat.action_bytes import run_bytes as run_bytes
+from wavetank.core.runs.run import Run
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.model.world import Model
-from wavetank.runs.run import Run
+from wavetank.model.interface import Model
 from wavetank.stateful.any_model import machine_for
 
 REPLACEMENTS = {"": "wavetank.machine_for"}

@@ -11,7 +11,6 @@ The top-level names ``model`` and ``invariants`` resolve to ``wavetank.model`` a
 from __future__ import annotations
 
 import sys
-import warnings
 from collections.abc import Sequence
 from functools import cache, partial
 from importlib import import_module
@@ -20,49 +19,22 @@ from pathlib import Path
 from types import FrameType, ModuleType
 from typing import Any
 
-FORMER_TOP_LEVEL = ("model", "invariants")
-"""Packages that release 07ac9cd9 installed beside ``wavetank``."""
+from wavetank.compat.members import add_former_attributes, add_former_keywords
+from wavetank.core.support.deprecation import FORMER_TOP_LEVEL, aliases, warn_deprecated
 
 _FORMER_MODULES = ("wavetank.hunt", "wavetank.replay")
 """Modules of release 07ac9cd9 whose names now belong to public functions."""
 
-_CATALOGUE = ("wavetank.invariants.", "wavetank.variants.")
+_CATALOGUE = ("wavetank.invariants.", "wavetank.core.variants.", "wavetank.variants.")
 """Packages whose modules also give their former names to ``import *``."""
 
+_UNMOVED = tuple(
+    f"wavetank.{package}."
+    for package in ("model", "invariants", "checks", "cli", "manifests", "report", "stateful")
+)
+"""Packages whose modules can be imported without a deprecated path."""
+
 _PACKAGE = Path(__file__).parents[1]
-
-
-@cache
-def aliases() -> dict[str, str]:
-    """Return the alias table: old ``module`` or ``module:name`` to the present one."""
-    lines = Path(__file__).with_name("aliases.txt").read_text(encoding="utf-8").splitlines()
-    rows = (line.split() for line in lines if line and not line.startswith("#"))
-    return dict(rows)
-
-
-def former_names(name: str) -> list[str]:
-    """Return the ``module:name`` forms that a present ``module:name`` may have had before."""
-    table = aliases()
-    names = [name, *(old for old, new in table.items() if new == name)]
-    for module, _, attribute in [each.partition(":") for each in names]:
-        names += [f"{old}:{attribute}" for old, new in table.items() if new == module]
-    return names[1:]
-
-
-def present_location(module: str, name: str) -> tuple[str, str]:
-    """Return the module and name that a definition has now, given those of any release."""
-    table = aliases()
-    present = table.get(module, module)
-    moved = table.get(f"{module}:{name}") or table.get(f"{present}:{name}") or f"{present}:{name}"
-    present, _, name = moved.partition(":")
-    return present, name
-
-
-def warn_deprecated(old: str, new: str | None, callers: int = 1) -> None:
-    """Warn that ``new`` replaces ``old``, at the line ``callers`` frames above the caller."""
-    advice = "it has no direct replacement" if new is None else f"use {new.replace(':', '.')}"
-    message = f"{old.replace(':', '.')} is deprecated; {advice}"
-    warnings.warn(message, DeprecationWarning, stacklevel=2 + callers)
 
 
 def _replacement(target: str) -> str | None:
@@ -90,6 +62,7 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
             if new := aliases().get(old):
                 place, _, attribute = new.partition(":")
                 target = import_module(place)
+                add_former_keywords(target)
                 shown = name if module.startswith("wavetank.compat.") else old
                 warn_deprecated(shown, _replacement(new), callers)
                 return getattr(target, attribute) if attribute else _under_old_name(old, target)
@@ -154,6 +127,9 @@ class _Package(ModuleType):
     def __setattr__(self, name: str, value: Any) -> None:
         if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
             _add_deprecated_names(value)
+            add_former_attributes(value)
+            if value.__name__.startswith(_UNMOVED):
+                add_former_keywords(value)
         elif isinstance(value, ModuleType) and f"{self.__name__}.{name}" in _FORMER_MODULES:
             return  # the former module wavetank.hunt must not replace the function wavetank.hunt
         super().__setattr__(name, value)
@@ -204,6 +180,7 @@ class _AdaptedModule(ModuleType):
 @cache
 def _under_old_name(old: str, present: ModuleType) -> ModuleType:
     """Return the module to bind to an old name: the present one, unless the old has adapters."""
+    add_former_keywords(present)
     prefix = f"{old}:"
     adapted = [each.removeprefix(prefix) for each in aliases() if each.startswith(prefix)]
     return _AdaptedModule(old, present, adapted) if adapted else present

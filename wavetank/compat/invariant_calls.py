@@ -40,8 +40,8 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Observation
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
-from wavetank.model.world import Action, Observation
 
 REPLACEMENTS = {
     name: f"wavetank.invariants.{module}:{name}"

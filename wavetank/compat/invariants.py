@@ -27,7 +27,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Observation
+from wavetank.model.interface import Observation
 
 REPLACEMENTS = {
     "price": "wavetank.invariants.reference.scheduler.preemption:preemption_cost",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from wavetank.inventory.pod_index import PodIndex
+from wavetank.manifests.inventory.pod_index import PodIndex
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 

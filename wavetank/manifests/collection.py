@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import field
 
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import (
     ReaderWarning,
@@ -19,7 +20,6 @@ from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.values import frozen
-from wavetank.support.namespaces import current_namespace
 
 _STORAGE_KINDS = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 """Kinds that the volume controllers act on if the cluster starts with either of the first two."""

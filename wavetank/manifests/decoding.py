@@ -12,6 +12,9 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.documents import string_of
 from wavetank.manifests.gated_fields import assumed_fields, disabled_fields, gates_turned_off
 from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
@@ -45,9 +48,6 @@ from wavetank.model.apiserver.custom import as_defined, custom_causes
 from wavetank.model.apiserver.reading import as_decoded, with_distinct_owners
 from wavetank.model.apiserver.strictness import causes_of_manifest
 from wavetank.model.apiserver.terms import Terms
-from wavetank.support.cel import cel_rules
-from wavetank.support.errors import BadInput
-from wavetank.support.namespaces import current_namespace
 
 ErrorFilter = Callable[[Cause], bool]
 """A predicate that returns True for a validation error that should be tolerated."""

@@ -10,10 +10,10 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.helm_sources import HelmSources
 from wavetank.manifests.located_yaml import Located, SourceLocation, Warn, parse_documents
 from wavetank.model.api.rows import KINDS
-from wavetank.support.namespaces import current_namespace
 
 ENCRYPTED = "ENC["
 """How a value starts that SOPS has encrypted."""

@@ -15,6 +15,7 @@ from typing import Any
 
 import attrs
 
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.approximations import REPLICATION_CONTROLLER
 from wavetank.manifests.fast_parser import (
@@ -44,7 +45,6 @@ from wavetank.model.api.objects import as_stored, decode_object
 from wavetank.model.api.pod import Pod, PodSpec, PodStatus
 from wavetank.model.api.schema import openapi
 from wavetank.model.evolve import evolve
-from wavetank.support.namespaces import current_namespace
 
 LARGE_DUMP_CHARS = 200_000
 """Minimum length, in characters, at which a text is read as a dump."""

@@ -13,6 +13,8 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.round_robin import interleave
 from wavetank.manifests.field_values import (
     Path,
     alternative_values,
@@ -32,8 +34,6 @@ from wavetank.model.api.wire import ABSENT, freeze, thaw
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import custom_causes
 from wavetank.model.apiserver.terms import Terms
-from wavetank.support.cel import cel_rules
-from wavetank.support.round_robin import interleave
 
 MAX_EDITS = 100
 """Maximum number of edits per object. Every field gets one edit before any gets a second."""

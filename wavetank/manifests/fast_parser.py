@@ -13,9 +13,9 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import ReaderWarning, parse_documents
 from wavetank.manifests.scalars import KEYWORDS, resolve_json_number, resolve_scalar
-from wavetank.support.errors import BadInput
 
 
 class UnsupportedSyntax(Exception):

@@ -7,8 +7,8 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
-from wavetank.support.errors import BadInput
-from wavetank.support.input_files import read_bytes
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_files import read_bytes
 
 SUFFIXES = (".yaml", ".yml", ".json")
 

@@ -6,12 +6,12 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_files import MAX_FILE_BYTES, decode_text, read_stream
 from wavetank.manifests.file_tree import SUFFIXES as SUFFIXES
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import read_text
-from wavetank.support.bundled_files import resolve_bundled
-from wavetank.support.errors import BadInput
-from wavetank.support.input_files import MAX_FILE_BYTES, decode_text, read_stream
 
 RENDER_COMMANDS = {
     "Chart.yaml": "helm template",

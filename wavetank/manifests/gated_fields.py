@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
+from wavetank.core.support.errors import BadInput
 from wavetank.model.api.causes import Cause, GatedCause
 from wavetank.model.api.feature_gates import (
     ON_IN_MODEL,
@@ -18,7 +19,6 @@ from wavetank.model.api.feature_gates import (
 )
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.values import frozen
-from wavetank.support.errors import BadInput
 
 
 @frozen

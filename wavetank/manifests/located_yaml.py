@@ -18,11 +18,11 @@ from typing import Any, Self
 import yaml
 from attrs import field
 
+from wavetank.core.support import input_files
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.scalars import NonJsonNumber as NonJsonNumber
 from wavetank.manifests.scalars import resolve_json_number, resolve_key, resolve_scalar
 from wavetank.model.values import frozen
-from wavetank.support import input_files
-from wavetank.support.errors import BadInput
 
 MAX_DOCUMENTS = 50_000
 """Maximum number of documents in one text. A large chart has about 500."""

@@ -10,6 +10,10 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_files import MAX_DUMP_BYTES, MAX_FILE_BYTES
+from wavetank.core.support.input_warnings import report_warning
 from wavetank.manifests.approximations import (
     as_replica_set,
     generated_secret_names,
@@ -39,10 +43,6 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quota import LimitRange, ResourceQuota
 from wavetank.model.api.rows import KINDS
-from wavetank.support.bundled_files import resolve_bundled
-from wavetank.support.errors import BadInput
-from wavetank.support.input_files import MAX_DUMP_BYTES, MAX_FILE_BYTES
-from wavetank.support.input_warnings import report_warning
 
 _FULLY_READ_CLASSES = (
     *(KINDS[kind].cls for kind in (*DEVICE_KINDS, "NetworkPolicy")),

@@ -7,9 +7,9 @@ from typing import Any, Literal
 
 from attrs import evolve, field, frozen
 
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.located_yaml import Located, SourceLocation
-from wavetank.support.errors import BadInput
-from wavetank.support.namespaces import current_namespace
 
 _PATH_PART = re.compile(r"\[(\d+)]|([^.\[]+)")
 _TYPE_NAMES = {

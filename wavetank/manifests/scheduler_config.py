@@ -11,6 +11,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+from wavetank.core.models import custom_plugins
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.codec import Undecodable, decode
@@ -19,8 +21,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 from wavetank.model.scheduler.plugin import POINTS
 from wavetank.model.scheduler.profile import CURRENT, profile_of
-from wavetank.support.errors import BadInput
-from wavetank.worlds import custom_plugins
 
 KIND = "KubeSchedulerConfiguration"
 

@@ -7,9 +7,9 @@ from enum import Enum
 
 from attrs import evolve, field, frozen
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.located_yaml import Defect, LocatedError, SourceLocation
-from wavetank.support.errors import BadInput
 
 
 class Obstacle(Enum):

@@ -15,11 +15,24 @@ from typing import Any
 
 import pytest
 
-from wavetank.defects.defect import Anomaly
-from wavetank.extensions import Extension, invariants_for, load_extensions
-from wavetank.hunts.harm import INTERRUPT, SUBFOLDER, search_for_harm
-from wavetank.hunts.hunt import HuntResult
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.extensions import Extension, invariants_for, load_extensions
+from wavetank.core.models import layer_named
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.interrupts import sigterm_as_interrupt
+from wavetank.core.traces.controllers import only_needed_controllers
+from wavetank.core.traces.disturbances import why_nothing_is_tested
+from wavetank.core.traces.machines import find_machine
+from wavetank.core.traces.replay import (
+    ReplayResult,
+    defect_of,
+    replay,
+    replay_clean,
+    run_enabled_steps,
+)
+from wavetank.core.traces.saving import save_traces
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import needed_extensions, read_trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
@@ -27,16 +40,9 @@ from wavetank.plugin.project import import_project_tests
 from wavetank.plugin.real import confirmation_of
 from wavetank.report.hunt_summary import format_covered, format_hunt_summary
 from wavetank.report.terminal import STALE_TRACE_ADVICE, format_counterexample, replay_command
-from wavetank.support.errors import BadInput
-from wavetank.support.interrupts import sigterm_as_interrupt
-from wavetank.traces.controllers import only_needed_controllers
-from wavetank.traces.disturbances import why_nothing_is_tested
-from wavetank.traces.machines import find_machine
-from wavetank.traces.replay import ReplayResult, defect_of, replay, replay_clean, run_enabled_steps
-from wavetank.traces.saving import save_traces
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import needed_extensions, read_trace
-from wavetank.worlds import layer_named
+from wavetank.search.hunts.harm import INTERRUPT, SUBFOLDER, search_for_harm
+from wavetank.search.hunts.hunt import HuntResult
+from wavetank.search.hunts.request import HuntRequest
 
 _DRIVER_TEXT = {
     "walk": "wavetank's own search (--tank-driver machine uses Hypothesis)",

@@ -7,19 +7,19 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from wavetank.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, DRIVER_NAMES, WALK
-from wavetank.hunts.budget import Budget, parse_seconds
-from wavetank.hunts.request import HuntRequest
-from wavetank.invariants.invariant import LEVELS
-from wavetank.support.errors import BadInput, did_you_mean
-from wavetank.traces.saving import why_not_writable
-from wavetank.variants.restrictions import (
+from wavetank.core.models import MANIFESTS_WORLD, world_names
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.traces.saving import why_not_writable
+from wavetank.core.variants.restrictions import (
     UNRESTRICTED,
     Restrictions,
     parse_fault_limits,
     parse_names,
 )
-from wavetank.worlds import MANIFESTS_WORLD, world_names
+from wavetank.invariants.invariant import LEVELS
+from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, DRIVER_NAMES, WALK
+from wavetank.search.hunts.budget import Budget, parse_seconds
+from wavetank.search.hunts.request import HuntRequest
 
 _MODEL_OPTIONS = ("model", "world", "layer")
 

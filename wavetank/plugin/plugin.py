@@ -19,14 +19,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
 from wavetank.plugin.trace_files import is_trace_file
+from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
 
 if TYPE_CHECKING:
-    from wavetank.hunts.request import HuntRequest
     from wavetank.plugin.items import TraceFile
     from wavetank.plugin.simulations import Simulate
-    from wavetank.serve import Cluster
+    from wavetank.programs.serve import Cluster
+    from wavetank.search.hunts.request import HuntRequest
 
 OPTIONS = {
     "model": ("MODEL", "Hunt in this model (raft, etcd, kube, network, full) or these manifests"),
@@ -125,10 +125,10 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[_HUNTS_KEY] = []
     if not (names or hunts or _uses(config, "real") or _uses(config, "confirm")):
         return
-    from wavetank.extensions import load_extensions
+    from wavetank.core.extensions import load_extensions
+    from wavetank.core.support.errors import BadInput
     from wavetank.plugin.options import requested_hunts
     from wavetank.plugin.real import find_releases
-    from wavetank.support.errors import BadInput
 
     try:
         load_extensions(names)
@@ -177,7 +177,7 @@ def pytest_skip_own_constants(config: pytest.Config) -> None:
     """Precede Hypothesis's plugin, which would parse a clone of wavetank as the project's code."""
     is_own_suite = config.rootpath == Path(__file__).parents[2]
     if not is_own_suite and {"hypothesis", "wavetank.model"} <= sys.modules.keys():
-        from wavetank.drivers.overhead import skip_own_constants
+        from wavetank.stateful.overhead import skip_own_constants
 
         skip_own_constants()
 
@@ -211,11 +211,11 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     The cluster starts with three empty nodes, or with the manifests given by
     ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]], indirect=True)``.
     """
+    from wavetank.core.support.extras import require_package
     from wavetank.plugin.options import trace_folder_of
-    from wavetank.support.extras import require_package
 
     require_package("tank_cluster", "h11")
-    from wavetank.serve import serving
+    from wavetank.programs.serve import serving
 
     with serving(*getattr(request, "param", ()), save=trace_folder_of(request.config)) as cluster:
         yield cluster

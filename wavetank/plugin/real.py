@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.extras import require_package
 from wavetank.plugin.options import get_setting, number_of
-from wavetank.support.errors import BadInput
-from wavetank.support.extras import require_package
 
 if TYPE_CHECKING:
-    from wavetank.real.releases import Release
-    from wavetank.traces.trace import Trace
+    from wavetank.core.traces.trace import Trace
+    from wavetank.programs.kubernetes.releases import Release
 
 EXAMPLES_PER_RUN = 20
 """The ``max_examples`` that buy one random run with real components, which takes seconds."""
@@ -24,7 +24,7 @@ _RELEASES = pytest.StashKey[dict[str, "Release"]]()
 
 def find_releases(config: pytest.Config) -> None:
     """Find the binaries that the two options name. Raises ``BadInput``."""
-    from wavetank.real.releases import find_release
+    from wavetank.programs.kubernetes.releases import find_release
 
     releases = config.stash[_RELEASES] = {}
     for name in filter(partial(get_setting, config), ("real", "confirm")):
@@ -45,7 +45,7 @@ def make_real(item: Any) -> None:
     machine = getattr(getattr(item, "obj", None), "wavetank_machine", None)
     if release is None or machine is None:
         return
-    from wavetank.real.machine_test import run_machine
+    from wavetank.programs.kubernetes.machine_test import run_machine
     from wavetank.stateful import KubeMachine
 
     if not issubclass(machine, KubeMachine) or machine.model != KubeMachine.model:
@@ -61,7 +61,7 @@ def confirmation_of(config: pytest.Config, trace: Trace) -> list[str]:
     """Return the lines of a counterexample's verdict, or none without ``--tank-confirm``."""
     if (release := config.stash.get(_RELEASES, {}).get("confirm")) is None:
         return []
-    from wavetank.real.confirm import confirm
+    from wavetank.programs.kubernetes.confirm import confirm
 
     try:
         return confirm(trace, release).describe()

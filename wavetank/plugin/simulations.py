@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.drivers.script_replay import initialize_directly
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.model.cluster.clock import PassTime
 from wavetank.stateful import ClusterMachine, KubeMachine
+from wavetank.stateful.script_replay import initialize_directly
 from wavetank.stateful.statistics import NothingTested
-from wavetank.support.errors import BadInput, did_you_mean
-from wavetank.variants.restrictions import USER_OPERATIONS
 
 _MACHINES = pytest.StashKey[list[ClusterMachine[Any]]]()
 

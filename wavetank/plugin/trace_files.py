@@ -19,8 +19,8 @@ def is_trace_file(path: Path) -> bool:
     A damaged trace must fail as a test and not vanish. A file that is not valid JSON therefore
     counts if it begins like a trace or is named like one.
     """
-    from wavetank.support.errors import BadInput
-    from wavetank.support.input_files import read_bytes
+    from wavetank.core.support.errors import BadInput
+    from wavetank.core.support.input_files import read_bytes
 
     try:
         content = read_bytes(path)
@@ -41,6 +41,6 @@ def _has_trace_name(path: Path) -> bool:
     match = _SAVED_NAME.fullmatch(path.name)
     if match is None:
         return False
-    from wavetank.worlds import BUILT_IN_WORLDS
+    from wavetank.core.models import BUILT_IN_WORLDS
 
     return any(match["model"] == world.name for world in BUILT_IN_WORLDS)

@@ -7,18 +7,18 @@ from typing import Any
 
 import pytest
 
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.machines import find_machine
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.invariant import InvariantViolation, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.plugin.items import format_with_headline, report_harm, save_counterexample
 from wavetank.plugin.options import trace_folder_of
 from wavetank.plugin.real import confirmation_of
-from wavetank.runs.run import Run
-from wavetank.runs.shrink import shrink
-from wavetank.support.errors import BadInput
-from wavetank.traces.machines import find_machine
-from wavetank.traces.record import build_trace
-from wavetank.traces.trace import Trace
-from wavetank.worlds import layer_named
 
 
 def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:

@@ -9,11 +9,11 @@ from typing import Any
 
 import attrs
 
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.report.hunt_summary import describe_defect
-from wavetank.traces.trace import Trace
-from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
 
 _WIDTH = 160
 

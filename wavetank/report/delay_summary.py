@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.explore.delays.search import DelayResult
+from wavetank.core.traces.codec import to_json_data
+from wavetank.core.variants.restrictions import fault_label, fault_limits
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import name_list_keys
 from wavetank.report.search_summary import (
@@ -13,8 +14,7 @@ from wavetank.report.search_summary import (
     counterexample_to_json,
     format_configuration_bounds,
 )
-from wavetank.traces.codec import to_json_data
-from wavetank.variants.restrictions import fault_label, fault_limits
+from wavetank.search.explore.delays.search import DelayResult
 
 
 def format_delay_progress(now: DelayResult) -> str:

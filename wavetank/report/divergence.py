@@ -13,13 +13,13 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from wavetank.defects.defect import Anomaly
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.runs.run import why_not_enabled
+from wavetank.core.scene import Event, diff_cards
+from wavetank.core.support.differences import Pair, differences
+from wavetank.core.traces.replay import defect_of
+from wavetank.core.traces.trace import Trace
 from wavetank.report.timeline import Step, Timeline, describe_event
-from wavetank.runs.run import why_not_enabled
-from wavetank.support.differences import Pair, differences
-from wavetank.traces.replay import defect_of
-from wavetank.traces.trace import Trace
-from wavetank.views.scene import Event, diff_cards
 
 _MAX_JOINED_LENGTH = 130
 _MAX_VALUE_LENGTH = 60

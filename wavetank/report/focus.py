@@ -13,16 +13,20 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.defects.bank import put_back
+from wavetank.core.defects.bank import put_back
+from wavetank.core.scene import Arrow, Event, Fact, Fate, Note, Traffic
+from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.core.traces.replay import defect_of
+from wavetank.core.traces.trace import Trace
 from wavetank.report.divergence import Divergence, find_divergence
+from wavetank.report.model_views.object_changes import (
+    describe_object,
+    describe_object_changes,
+    real_state,
+)
+from wavetank.report.model_views.objects import brief_name, object_name
 from wavetank.report.relevance import Relevance
 from wavetank.report.timeline import Step, Timeline, event_lanes
-from wavetank.traces.disturbances import is_disturbance
-from wavetank.traces.replay import defect_of
-from wavetank.traces.trace import Trace
-from wavetank.views.object_changes import describe_object, describe_object_changes, real_state
-from wavetank.views.objects import brief_name, object_name
-from wavetank.views.scene import Arrow, Event, Fact, Fate, Note, Traffic
 
 MAX_EVENTS_PER_STEP = 5
 """The number of lines in the summary of a step, apart from those of the violation itself."""

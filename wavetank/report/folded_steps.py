@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
+from wavetank.core.scene import Fate
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
@@ -12,7 +13,6 @@ from wavetank.model.cluster.work import CatchUp, Receive, Send
 from wavetank.report.focus import Focus
 from wavetank.report.step_text import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event
-from wavetank.views.scene import Fate
 
 MAX_DETAILS = 6
 """Maximum number of lines under one step, and in the list of objects that were read."""

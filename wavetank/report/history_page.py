@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from html import escape
 
-from wavetank.histories.jepsen import describe_operation
+from wavetank.core.histories.jepsen import describe_operation
 from wavetank.invariants.histories.offline import Operation
 from wavetank.report.output_file import GENERATOR_TAG
 

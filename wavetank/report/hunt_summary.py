@@ -6,14 +6,14 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
-from wavetank.defects.bank import all_defects
-from wavetank.defects.defect import Anomaly
-from wavetank.hunts.hunt import HuntResult
+from wavetank.core.defects.bank import all_defects
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.models import custom_rules, layer_named
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.invariants.plurals import format_count
 from wavetank.model.faults import fault_label
 from wavetank.report.verdicts import VERDICTS
-from wavetank.worlds import custom_rules, layer_named
+from wavetank.search.hunts.hunt import HuntResult
 
 
 def format_unreached_targets(result: HuntResult, *, names: bool = True) -> list[str]:
@@ -68,7 +68,7 @@ def covered_as_json(result: HuntResult) -> dict[str, Any]:
     """Return the same facts as :func:`format_covered`, as keys of a JSON report."""
     timelines = None
     if (covered := result.timelines) is not None:
-        from wavetank.timelines.search import Stage  # not needed for Raft
+        from wavetank.search.timelines.search import Stage  # not needed for Raft
 
         played = {**covered.played, Stage.SINGLES: len(covered.singles)}
         timelines = {"summary": covered.describe(), "complete": covered.is_complete} | {

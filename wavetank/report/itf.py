@@ -14,12 +14,12 @@ from typing import Any
 
 import attrs
 
-from wavetank.defects.bank import put_back
+from wavetank.core.defects.bank import put_back
+from wavetank.core.traces.replay import defect_of
+from wavetank.core.traces.trace import Trace
 from wavetank.model.stored_names import stored_name
 from wavetank.report.focus import current_evidence
 from wavetank.report.timeline import Step, Timeline
-from wavetank.traces.replay import defect_of
-from wavetank.traces.trace import Trace
 
 
 def render_itf(trace: Trace) -> str:
@@ -70,7 +70,7 @@ def _model_state(
     cluster = timeline.scene.cluster
     if cluster is None:
         return {"state": to_itf(step.world)}
-    from wavetank.views.cluster import cache_status, changed_objects
+    from wavetank.report.model_views.cluster import cache_status, changed_objects
 
     plane = cluster(step.world)
     for name, manifest in changed_objects(

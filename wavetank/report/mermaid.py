@@ -6,12 +6,12 @@ import re
 from collections.abc import Iterator
 from textwrap import wrap
 
+from wavetank.core.scene import Arrow, Event, Fate, Traffic
+from wavetank.core.traces.trace import Trace
 from wavetank.report.focus import Focus, current_evidence
 from wavetank.report.output_file import MERMAID_TAG
 from wavetank.report.terminal import VERDICT_TEXT
 from wavetank.report.timeline import FATE_TEXT, event_lanes
-from wavetank.traces.trace import Trace
-from wavetank.views.scene import Arrow, Event, Fate, Traffic
 
 MAX_LINES = 80
 """Maximum number of steps, arrows and notes. A longer diagram keeps the last steps."""

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import define, evolve
 
-from wavetank.views.scene import Arrow, Fate
+from wavetank.core.scene import Arrow, Fate
 
 Link = tuple[str, str]
 """The IDs of the source lane and the target lane."""

@@ -13,9 +13,9 @@ from pathlib import Path
 from string import Template
 from typing import Any
 
+from wavetank.core.traces.trace import Trace
 from wavetank.report.output_file import write_atomically
 from wavetank.report.page_data import build_page_data
-from wavetank.traces.trace import Trace
 
 
 def render_page(trace: Trace, data: dict[str, Any] | None = None) -> str:

@@ -10,12 +10,19 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
-from wavetank.defects.bank import put_back
-from wavetank.defects.confirmations import title_with_confirmation
-from wavetank.defects.defect import Anomaly
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.confirmations import title_with_confirmation
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.extensions import invariants_for
+from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
+from wavetank.core.runs.run import state_after
+from wavetank.core.scene import Arrow, Card, Event, Fact, Traffic
+from wavetank.core.traces.drift import DriftDetector
+from wavetank.core.traces.replay import ReplayResult, defect_of, level_label_of, replay
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import needs_users_code
+from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.plurals import format_count
-from wavetank.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.report.focus import Focus, Highlight, current_evidence
 from wavetank.report.relevance import Relevance, order_lanes
 from wavetank.report.settings import describe_config, summarize_config
@@ -23,13 +30,6 @@ from wavetank.report.step_text import describe_calm_phase
 from wavetank.report.terminal import VERDICT_TEXT as VERDICT_TEXT
 from wavetank.report.timeline import FATE_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
-from wavetank.runs.run import state_after
-from wavetank.traces.drift import DriftDetector
-from wavetank.traces.replay import ReplayResult, defect_of, level_label_of, replay
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import needs_users_code
-from wavetank.variants.restrictions import USER_OPERATIONS
-from wavetank.views.scene import Arrow, Card, Event, Fact, Traffic
 
 MAX_SUBSTEPS_SHOWN = 500
 """Maximum number of small steps listed for one compound action; the last ones are kept."""
@@ -366,7 +366,11 @@ class StepEncoder:
         cluster = self._timeline.scene.cluster
         if cluster is None:
             return {}
-        from wavetank.views.cluster import cache_status, changed_objects, nodes_with_pods
+        from wavetank.report.model_views.cluster import (
+            cache_status,
+            changed_objects,
+            nodes_with_pods,
+        )
 
         old = None if before is None else cluster(before.world)
         plane = cluster(step.world)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
-from wavetank.views.scene import Fact, Lane
+from wavetank.core.scene import Fact, Lane
 
 MAX_LANES_UNFILTERED = 6
 """Up to this many lanes are all drawn, in their own order. With more, idle lanes are omitted."""

@@ -7,11 +7,11 @@ from pathlib import Path
 
 from attrs import frozen
 
+from wavetank.core.traces.trace import Trace
 from wavetank.report.output_file import write_atomically
 from wavetank.report.page import render_html
 from wavetank.report.page_data import build_page_data
 from wavetank.report.terminal import VERDICT_TEXT
-from wavetank.traces.trace import Trace
 
 
 @frozen

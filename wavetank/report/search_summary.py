@@ -8,17 +8,17 @@ from typing import Any
 
 from attrs import asdict
 
-from wavetank.explore.bounds import DELAY_MODELS, SETTING_LABELS, action_labels
-from wavetank.explore.explore import ExplorationResult
-from wavetank.explore.search import SearchOptions, SearchResult
-from wavetank.explore.space import SearchProblem
+from wavetank.core.traces.codec import to_json_data
+from wavetank.core.traces.replay import level_of
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import fault_label
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import invariant_keys, name_list_keys
-from wavetank.traces.codec import to_json_data
-from wavetank.traces.replay import level_of
-from wavetank.traces.trace import Trace
-from wavetank.variants.restrictions import fault_label
+from wavetank.search.explore.bounds import DELAY_MODELS, SETTING_LABELS, action_labels
+from wavetank.search.explore.explore import ExplorationResult
+from wavetank.search.explore.search import SearchOptions, SearchResult
+from wavetank.search.explore.space import SearchProblem
 
 STOP_REASONS = {
     "depth": "depth limit reached",

@@ -17,7 +17,7 @@ from wavetank.model.api.quantity import format_amount
 from wavetank.model.api.selectors import Taint
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.views.objects import brief_name, object_name, short_images
+from wavetank.report.model_views.objects import brief_name, object_name, short_images
 
 FIELD_LABELS = {
     "edits": "objects that users may apply",

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
-from wavetank.runs.calm import CalmResult
-from wavetank.traces.trace import Trace
 
 MAX_LINE_LENGTH = 160
 """Maximum length of a step's line, in characters. The HTML page has the full text."""

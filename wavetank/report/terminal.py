@@ -8,24 +8,24 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from wavetank.defects.bank import put_back
-from wavetank.extensions import Extension, loaded_extensions
+from wavetank.core.defects.bank import put_back
+from wavetank.core.extensions import Extension, loaded_extensions
+from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.core.scene import Scene
+from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.traces.replay import ReplayStep, defect_of, level_label_of, replay_steps
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.report.configuration import format_configuration
 from wavetank.report.focus import Focus
 from wavetank.report.folded_steps import format_folded_steps
+from wavetank.report.model_views import scene_of
 from wavetank.report.step_text import (
     describe_calm_phase,
     format_rule_calls,
     truncate_line,
 )
-from wavetank.runs.calm import CalmResult
-from wavetank.runs.step_failures import IMPLICIT_INVARIANTS
-from wavetank.support.log_commands import escape_log_commands
-from wavetank.traces.replay import ReplayStep, defect_of, level_label_of, replay_steps
-from wavetank.traces.trace import Trace
-from wavetank.traces.trace_file import needed_extensions
-from wavetank.views import scene_of
-from wavetank.views.scene import Scene
 
 VERDICT_TEXT = {
     "violated": "is violated",

@@ -10,18 +10,9 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.invariants.evaluation import Finding
-from wavetank.invariants.plurals import format_count
-from wavetank.model.world import Action, Transition
-from wavetank.report.message_tracking import MessageTracker
-from wavetank.report.step_text import format_rule_calls
-from wavetank.runs.calm import CalmResult
-from wavetank.traces.machines import machine_check
-from wavetank.traces.replay import ReplayStep, is_checked_elsewhere, replay_steps
-from wavetank.traces.trace import Trace
-from wavetank.variants.restrictions import fault_label
-from wavetank.views import scene_of
-from wavetank.views.scene import (
+from wavetank.core.models import layer_named
+from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.scene import (
     Arrow,
     Card,
     Event,
@@ -33,7 +24,16 @@ from wavetank.views.scene import (
     diff_cards,
     none_in_flight,
 )
-from wavetank.worlds import layer_named
+from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.replay import ReplayStep, is_checked_elsewhere, replay_steps
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import fault_label
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.plurals import format_count
+from wavetank.model.interface import Action, Transition
+from wavetank.report.message_tracking import MessageTracker
+from wavetank.report.model_views import scene_of
+from wavetank.report.step_text import format_rule_calls
 
 LAST_ROUNDS_SHOWN = 3
 """The number of final rounds of a recovery phase that are always shown step by step."""

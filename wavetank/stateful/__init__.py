@@ -1,17 +1,20 @@
 """Hypothesis state machines for each model. Subclass one to test your own properties::
 
-class Shop(KubeMachine):
-    manifests = "k8s/"
-    start_converged = True
+    class Shop(KubeMachine):
+        manifests = "k8s/"
+        start_converged = True
 
-    @invariant()
-    def web_is_available(self):
-        assert self.state.ready_pods("web")
+        @invariant()
+        def web_is_available(self):
+            assert self.state.ready_pods("web")
 
-TestShop = Shop.TestCase
+    TestShop = Shop.TestCase
+
+Everything that depends on Hypothesis's state machines belongs here.
+
+May import: ``core``, ``manifests``, ``search`` and ``report``.
 """
 
-from wavetank.drivers.own_invariants import within_seconds
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.kubectl import Kubectl, RejectedRequestWarning
 from wavetank.stateful.machines import (
@@ -22,6 +25,7 @@ from wavetank.stateful.machines import (
     NetworkMachine,
     RaftMachine,
 )
+from wavetank.stateful.own_invariants import within_seconds
 
 __all__ = [
     "ClusterMachine",

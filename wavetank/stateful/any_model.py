@@ -14,20 +14,20 @@ from hypothesis import strategies as st
 from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import run_state_machine_as_test
 
-from wavetank.compat.imports import warn_deprecated
-from wavetank.drivers.corpus import read_corpus, sequences_for
-from wavetank.drivers.entry_point import register
-from wavetank.drivers.pool import RunPool
-from wavetank.drivers.scripted_machine import violation_of
-from wavetank.drivers.scripts import Failure
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.support.deprecation import warn_deprecated
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
+from wavetank.model.interface import Action, Model, Row
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.same import once
-from wavetank.model.world import Action, Model, Row
-from wavetank.runs.run import Run
-from wavetank.runs.shrink import shrink
+from wavetank.plugin.hypothesis_backend import register
+from wavetank.search.walks.corpus import read_corpus, sequences_for
+from wavetank.search.walks.pool import RunPool
 from wavetank.stateful.base import ModelMachine
+from wavetank.stateful.scripted_machine import violation_of
+from wavetank.stateful.scripts import Failure
 from wavetank.stateful.setup import Setup, setup_from
 
 register()  # needed when Hypothesis's plugin loading is disabled

@@ -20,17 +20,20 @@ from hypothesis import strategies as st
 from hypothesis.control import cleanup, current_build_context, currently_in_test_context
 from hypothesis.stateful import precondition, rule
 
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.drivers.machine_shrinking import without_shrinking
-from wavetank.drivers.overhead import rare_collections, skip_own_constants
-from wavetank.drivers.script_replay import rerun
-from wavetank.drivers.scripted_machine import ScriptedMachine
-from wavetank.drivers.scripts import Failure, InvalidScript, Script, Span
-from wavetank.model.world import Action, Row
-from wavetank.runs.calm import run_calm_phase
-from wavetank.runs.run import Run, why_not_enabled
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.runs.recovery import run_calm_phase
+from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
+from wavetank.core.variants.restrictions import fault_named
+from wavetank.model.interface import Action, Row
 from wavetank.stateful.budgets import grant_fault
+from wavetank.stateful.machine_shrinking import without_shrinking
+from wavetank.stateful.overhead import rare_collections, skip_own_constants
 from wavetank.stateful.real_steps import Turns
+from wavetank.stateful.script_replay import rerun
+from wavetank.stateful.scripted_machine import ScriptedMachine
+from wavetank.stateful.scripts import Failure, InvalidScript, Script, Span
 from wavetank.stateful.setup import Setup, set_up, without_checks
 from wavetank.stateful.statistics import (
     Requests,
@@ -42,9 +45,6 @@ from wavetank.stateful.statistics import (
     raise_if_nothing_tested,
     totals_of,
 )
-from wavetank.support.errors import BadInput, did_you_mean
-from wavetank.variants.convergence import MAX_ROUNDS, pending_work
-from wavetank.variants.restrictions import fault_named
 
 if TYPE_CHECKING:
     from wavetank.stateful.generated import GeneratedStarts, Start

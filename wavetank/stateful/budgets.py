@@ -11,12 +11,12 @@ from typing import Any
 
 import attrs
 
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.restrictions import fault_owner
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.faults import Faults
 from wavetank.model.raft.group.config import RaftConfig
-from wavetank.runs.run import Run
-from wavetank.variants.restrictions import fault_owner
 
 _NESTED = ("config", "kube", "raft", "plane", "etcd", "group")
 """The fields in which one model's state or configuration contains another's."""

@@ -20,24 +20,24 @@ from attrs import evolve, frozen
 from hypothesis import reject, settings
 from hypothesis import strategies as st
 
-from wavetank.drivers.overhead import skip_own_constants, untimed
-from wavetank.generation.choices import Recipe
-from wavetank.generation.clusters import Cluster, build_cluster
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.world import Action
-from wavetank.runs.run import Run
-from wavetank.scenarios.phrases import PhraseWriter
-from wavetank.scenarios.player import Player
-from wavetank.scenarios.search import Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
-from wavetank.scenarios.shrink import shrink_scenario, simpler_recipes
+from wavetank.model.interface import Action
+from wavetank.search.generation.choices import Recipe
+from wavetank.search.generation.clusters import Cluster, build_cluster
+from wavetank.search.generation.strategies import generated_clusters
+from wavetank.search.scenarios.phrases import PhraseWriter
+from wavetank.search.scenarios.player import Player
+from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.search.scenarios.shrink import shrink_scenario, simpler_recipes
+from wavetank.stateful.overhead import skip_own_constants, untimed
 from wavetank.stateful.scenario_draws import Draw, read_scenario, write_scenario
 from wavetank.stateful.screening import Screening
 from wavetank.stateful.setup import Setup, starting_with
-from wavetank.strategies.definitions import generated_clusters
-from wavetank.support.errors import BadInput
-from wavetank.variants.restrictions import Restrictions
 
 SCREENED_STEPS_PER_RULE = 20
 """Steps of scenarios that a test screens for each rule that its settings allow."""

@@ -10,8 +10,10 @@ from contextlib import contextmanager
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.deadlines.repairs import plane_of
-from wavetank.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.installation import as_initial_object
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.requests import Evict, Get, Response
@@ -28,10 +30,8 @@ from wavetank.model.cluster.users import (
     Uncordon,
     configured,
 )
-from wavetank.model.world import Action, Observation
-from wavetank.runs.run import Run, why_not_enabled
+from wavetank.model.interface import Action, Observation
 from wavetank.stateful.budgets import grant_operation
-from wavetank.support.errors import BadInput, did_you_mean
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
@@ -214,8 +214,8 @@ def _errors_ahead(run: Run[Any]) -> list[Response]:
     plane = plane_of(run.world)
     if plane is run.world or not plane.processes[KUBECTL].running:
         return []
+    from wavetank.model.assembled.full import WorkOff
     from wavetank.model.etcd.quiet import Replicate  # slow to import
-    from wavetank.model.worlds.full import WorkOff
 
     state, errors = run.world, list[Response]()
     for action in (Replicate(), WorkOff(KUBECTL)):

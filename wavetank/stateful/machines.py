@@ -12,29 +12,29 @@ from hypothesis import strategies as st
 from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import precondition, rule
 
-from wavetank.drivers.machine_traces import in_hypothesis_test
-from wavetank.drivers.scripts import Failure
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import fault_named
 from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.interface import Action
 from wavetank.model.same import once
-from wavetank.model.world import Action
-from wavetank.runs.fair_schedule import FairSchedule
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.kubectl import Kubectl
+from wavetank.stateful.machine_traces import in_hypothesis_test
 from wavetank.stateful.real_steps import RealSchedule, replay_recorded
+from wavetank.stateful.scripts import Failure
 from wavetank.stateful.timelines import MachineTimelines
-from wavetank.support.errors import BadInput
-from wavetank.variants.restrictions import fault_named
 
 if TYPE_CHECKING:
+    from wavetank.core.traces.replay import ReplayResult
+    from wavetank.core.traces.trace import Trace
+    from wavetank.model.assembled.full_state import FullState  # noqa: F401
     from wavetank.model.cluster.cluster import ControlPlane  # noqa: F401
     from wavetank.model.etcd.cluster import EtcdState  # noqa: F401
     from wavetank.model.raft.group.group import RaftGroup  # noqa: F401
-    from wavetank.model.worlds.full_world import FullState  # noqa: F401
-    from wavetank.traces.replay import ReplayResult
-    from wavetank.traces.trace import Trace
 
 W = TypeVar("W")
 

@@ -13,10 +13,12 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from attrs import evolve
 from hypothesis.errors import UnsatisfiedAssumption
 
-from wavetank.drivers.machine_traces import evidence_of
-from wavetank.drivers.script_replay import replaying
-from wavetank.drivers.scripts import Failure, InvalidScript, Script, is_failure
-from wavetank.drivers.step_cache import StepCache
+from wavetank.core.runs.fair_schedule import MIN_SECONDS, FairSchedule
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.replay import ReplayResult
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.applicability import judges_real_components
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
@@ -25,15 +27,13 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import CrashNode, CutNode
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.digest import digester
-from wavetank.model.world import Action, Row
-from wavetank.runs.fair_schedule import MIN_SECONDS, FairSchedule
-from wavetank.runs.run import Run
+from wavetank.model.interface import Action, Row
+from wavetank.search.timelines.playback import disturb, play_out
+from wavetank.search.timelines.timeline import Disturbance, Timeline
+from wavetank.stateful.machine_traces import evidence_of
+from wavetank.stateful.script_replay import replaying
+from wavetank.stateful.scripts import Failure, InvalidScript, Script, is_failure
 from wavetank.stateful.timelines import MachineSubject
-from wavetank.timelines.playback import disturb, play_out
-from wavetank.timelines.timeline import Disturbance, Timeline
-from wavetank.traces.machines import machine_check
-from wavetank.traces.replay import ReplayResult
-from wavetank.traces.trace import Trace
 
 if TYPE_CHECKING:
     from wavetank.stateful.machines import ClusterMachine

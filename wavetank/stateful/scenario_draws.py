@@ -13,7 +13,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.search.scenarios.seed_corpus import Scenario
 
 Draw = Callable[[st.SearchStrategy[Any]], Any]
 

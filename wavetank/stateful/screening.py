@@ -11,11 +11,11 @@ from contextlib import contextmanager
 from random import Random
 from typing import Any
 
-from wavetank.conditions.recording import Probes, record_conditions
+from wavetank.core.conditions.recording import Probes, record_conditions
+from wavetank.core.runs.run import forget_initial_states
 from wavetank.invariants.checker import Checker
-from wavetank.runs.run import forget_initial_states
-from wavetank.scenarios.search import FEEDBACK_PACKAGES, Outcome, ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds, shuffled_seeds
+from wavetank.search.scenarios.search import FEEDBACK_PACKAGES, Outcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds, shuffled_seeds
 
 MAX_STEPS_AHEAD = 2000
 """Most steps by which a batch exceeds those that are due.

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.invariant import Invariant, is_user_declared
-from wavetank.support.errors import BadInput, did_you_mean
 
 
 def select_user_invariants(machine: Any, available: Sequence[Invariant]) -> list[Invariant]:

@@ -11,33 +11,33 @@ from typing import Any, TypeAlias
 from attrs import evolve, frozen
 from hypothesis.strategies import SearchStrategy
 
-from wavetank.defects.bank import defect_named, is_applicable_to, is_user_defect
-from wavetank.defects.defect import Defect
-from wavetank.drivers.step_cache import StepCache
-from wavetank.extensions import invariants_for, load_extensions
-from wavetank.extensions.validation import check_invariants
-from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
-from wavetank.invariants.renamed import present_name
-from wavetank.inventory.configuration import load_manifest_world
-from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Model, Row
-from wavetank.proofs.refinement import refinement_invariants
-from wavetank.runs.run import Run
-from wavetank.stateful.selection import select_user_invariants
-from wavetank.support.bundled_files import resolve_bundled
-from wavetank.support.discovery import subcomponent_of
-from wavetank.support.errors import BadInput, did_you_mean
-from wavetank.timelines.subject import claims_checker
-from wavetank.variants.convergence import MAX_ROUNDS, pending_work
-from wavetank.variants.restrictions import (
+from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
+from wavetank.core.defects.defect import Defect
+from wavetank.core.extensions import invariants_for, load_extensions
+from wavetank.core.extensions.validation import check_invariants
+from wavetank.core.models import layer_named
+from wavetank.core.proofs.refinement import refinement_invariants
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.discovery import subcomponent_of
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
+from wavetank.core.variants.restrictions import (
     USER_OPERATIONS,
     Restrictions,
     cluster_config,
     fault_named,
     with_cluster_config,
 )
-from wavetank.worlds import layer_named
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
+from wavetank.invariants.renamed import present_name
+from wavetank.manifests.inventory.configuration import load_manifest_world
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Model, Row
+from wavetank.search.timelines.subject import claims_checker
+from wavetank.stateful.selection import select_user_invariants
 
 GENERATED_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""

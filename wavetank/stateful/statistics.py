@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import define, field
 
-from wavetank.drivers.scripts import Call
+from wavetank.core.proofs.refinement import Tally, format_tally, tally_run
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_label
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count
-from wavetank.proofs.refinement import Tally, format_tally, tally_run
-from wavetank.runs.run import Run
-from wavetank.support.errors import BadInput
-from wavetank.variants.restrictions import USER_OPERATIONS, cluster_config, fault_label
+from wavetank.stateful.scripts import Call
 
 if TYPE_CHECKING:
+    from wavetank.search.timelines.search import TimelineCoverage
     from wavetank.stateful.base import ModelMachine
     from wavetank.stateful.setup import Setup
-    from wavetank.timelines.search import TimelineCoverage
 
 MAX_LISTED = 4
 """Most built-in coverage targets, and most rejections, that a summary lists."""

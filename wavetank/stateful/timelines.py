@@ -18,9 +18,20 @@ from hypothesis import strategies as st
 from hypothesis.errors import InvalidDefinition, UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
 
-from wavetank.drivers.overhead import forget_targets, untimed
-from wavetank.drivers.script_replay import another_instance, call_directly
-from wavetank.drivers.scripts import (
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.round_robin import interleave
+from wavetank.model.interface import Action
+from wavetank.search.timelines.disturbances import disturbing_rules
+from wavetank.search.timelines.playback import play
+from wavetank.search.timelines.search import MAX_CALLS_PER_RULE, MAX_OPENINGS, TimelineSearch
+from wavetank.search.timelines.subject import Picks, Subject
+from wavetank.search.timelines.timeline import RuleChoice, Timeline
+from wavetank.stateful.overhead import forget_targets, untimed
+from wavetank.stateful.scenario_draws import Draw, read_text, write_text
+from wavetank.stateful.script_replay import another_instance, call_directly
+from wavetank.stateful.scripts import (
     Call,
     Failure,
     InvalidScript,
@@ -28,19 +39,8 @@ from wavetank.drivers.scripts import (
     copy_containers,
     is_failure,
 )
-from wavetank.drivers.step_cache import StepCache
-from wavetank.drivers.strategy_values import MAX_EXAMPLES, choose_example
-from wavetank.model.world import Action
-from wavetank.runs.run import Run
-from wavetank.stateful.scenario_draws import Draw, read_text, write_text
 from wavetank.stateful.statistics import count_timeline, totals_of
-from wavetank.support.errors import BadInput
-from wavetank.support.round_robin import interleave
-from wavetank.timelines.disturbances import disturbing_rules
-from wavetank.timelines.playback import play
-from wavetank.timelines.search import MAX_CALLS_PER_RULE, MAX_OPENINGS, TimelineSearch
-from wavetank.timelines.subject import Picks, Subject
-from wavetank.timelines.timeline import RuleChoice, Timeline
+from wavetank.stateful.strategy_values import MAX_EXAMPLES, choose_example
 
 if TYPE_CHECKING:
     from wavetank.stateful.machines import ClusterMachine

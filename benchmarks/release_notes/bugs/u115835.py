@@ -1,7 +1,7 @@
 """U115835: The time in a preStop hook is not deducted from the pod's grace period."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U115835",

@@ -1,7 +1,7 @@
 """U116865: A no-op server-side apply with a null creationTimestamp changes the resourceVersion."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116865",

@@ -1,7 +1,7 @@
 """U118716: A DaemonSet replaces neither a succeeded pod nor a terminal one with a finalizer."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U118716",

@@ -1,7 +1,7 @@
 """U122627: A pod rejected by topology spread is not retried when a pod is bound or relabelled."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122627",

@@ -1,7 +1,7 @@
 """U124063: A hard node-pressure eviction gives the pod its whole termination grace period."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124063",

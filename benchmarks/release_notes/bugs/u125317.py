@@ -1,7 +1,7 @@
 """U125317: A no-op server-side apply that contains an empty map changes the resourceVersion."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125317",

@@ -1,7 +1,7 @@
 """U125359: Endpoints that are recreated while the controller is down lose their mirrored slice."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125359",

@@ -1,7 +1,7 @@
 """U125404: A pod's IP is briefly removed from its status before the pod becomes terminal."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125404",

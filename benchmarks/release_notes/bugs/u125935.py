@@ -1,7 +1,7 @@
 """U125935: A sidecar gets no SIGTERM if a later sidecar has not started."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125935",

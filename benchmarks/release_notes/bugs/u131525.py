@@ -1,7 +1,7 @@
 """U131525: A CronJob is rejected if a pod failure policy pattern omits its status."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131525",

@@ -2,14 +2,14 @@
 
 import json
 
-from tests.defects.upstream.batch_support import Run, manifest, pod, service
-from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
+from tests.core.defects.upstream.batch_support import Run, manifest, pod, service
 from wavetank.model.api.objects import decode_object
 from wavetank.model.apiserver.http import HttpRequest
+from wavetank.model.assembled.kube import KUBE, kube_layer
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.work import Receive
 from wavetank.model.controllers.endpoint_mirroring import ENDPOINT_MIRRORING
-from wavetank.model.worlds.kube import KUBE, kube_layer
+from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 
 PODS = "/api/v1/namespaces/default/pods"
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"

@@ -1,6 +1,6 @@
 """A container with a long preStop hook ignores SIGTERM."""
 
-from tests.defects.upstream.batch_support import Run, pod
+from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour

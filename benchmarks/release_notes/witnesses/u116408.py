@@ -1,6 +1,6 @@
 """A pod requests only memory, and the node's CPU is overcommitted."""
 
-from tests.defects.upstream.batch_support import Run, pod
+from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.cluster.work import CatchUp
 
 

@@ -1,6 +1,6 @@
 """A mirror pod is marked Failed while its node reboots."""
 
-from tests.defects.upstream.batch_support import Run, pod
+from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.api.objects import decode_object
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch

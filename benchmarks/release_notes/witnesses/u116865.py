@@ -1,7 +1,7 @@
 """A ConfigMap with a null creationTimestamp is applied twice."""
 
 from benchmarks.release_notes.witnesses.requests_support import CONFIG_MAPS, Api
-from tests.defects.upstream.batch_support import manifest
+from tests.core.defects.upstream.batch_support import manifest
 
 
 def harm() -> str | None:

@@ -1,6 +1,6 @@
 """The kubelet crashes after it reports a deleted pod as terminal."""
 
-from tests.defects.upstream.batch_support import Run, pod
+from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.containers import StopContainer
 from wavetank.model.cluster.failures import Crash

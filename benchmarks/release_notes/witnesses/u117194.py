@@ -1,7 +1,7 @@
 """A pod in backoff gets a label for which a plugin holds it back, and a node then fits it."""
 
 from benchmarks.release_notes.witnesses.requests_support import CustomRun, deliver_events
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.work import CatchUp

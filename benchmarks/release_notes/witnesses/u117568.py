@@ -1,7 +1,7 @@
 """A patch deletes a variable from a container that has none."""
 
 from benchmarks.release_notes.witnesses.requests_support import Api
-from tests.defects.upstream.batch_support import pod_spec
+from tests.core.defects.upstream.batch_support import pod_spec
 
 
 def harm() -> str | None:

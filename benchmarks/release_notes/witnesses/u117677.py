@@ -1,6 +1,6 @@
 """A quota with the PriorityClass scope covers one pod."""
 
-from tests.defects.upstream.batch_support import Run, manifest, pod, quota
+from tests.core.defects.upstream.batch_support import Run, manifest, pod, quota
 from wavetank.model.cluster.users import Apply
 
 

@@ -1,6 +1,6 @@
 """The controller sees the deletion of a pending pod a minute late."""
 
-from tests.defects.upstream.batch_support import Run, job
+from tests.core.defects.upstream.batch_support import Run, job
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.cluster.work import CatchUp

@@ -1,6 +1,6 @@
 """A Job that belongs to a suspended CronJob, but was not created by it, succeeds."""
 
-from tests.defects.upstream.batch_support import Run, cron_job, job
+from tests.core.defects.upstream.batch_support import Run, cron_job, job
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 

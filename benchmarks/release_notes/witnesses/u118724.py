@@ -1,6 +1,6 @@
 """The controller misses the runs at minutes 1 and 2, and syncs at minute 3."""
 
-from tests.defects.upstream.batch_support import Run, cron_job
+from tests.core.defects.upstream.batch_support import Run, cron_job
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.work import CatchUp
 

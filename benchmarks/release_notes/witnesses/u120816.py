@@ -1,6 +1,6 @@
 """One of two nodes stops renewing its Lease."""
 
-from tests.defects.upstream.batch_support import Run
+from tests.core.defects.upstream.batch_support import Run
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.work import CatchUp
 

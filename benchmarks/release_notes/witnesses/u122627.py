@@ -1,6 +1,6 @@
 """A new pod on the other node evens out the skew that blocks a pending pod."""
 
-from tests.defects.upstream.batch_support import Run, pod
+from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.cluster.users import Apply
 
 

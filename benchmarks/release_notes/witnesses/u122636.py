@@ -1,7 +1,7 @@
 """A client creates a pod with a scheduling gate."""
 
 from benchmarks.release_notes.witnesses.requests_support import PODS, Api
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 
 
 def harm() -> str | None:

@@ -1,6 +1,6 @@
 """A pod that ignores SIGTERM uses all of its node's memory."""
 
-from tests.defects.upstream.batch_support import Run, pod
+from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.cluster.config import GIB
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour

@@ -1,6 +1,6 @@
 """A pod of another controller has the tracking finalizer, and is deleted."""
 
-from tests.defects.upstream.batch_support import Run, job, pod
+from tests.core.defects.upstream.batch_support import Run, job, pod
 from wavetank.model.cluster.users import DeletePod
 
 

@@ -1,7 +1,7 @@
 """A Job with a ready pod is suspended."""
 
 from benchmarks.release_notes.witnesses.requests_support import deliver_events
-from tests.defects.upstream.batch_support import Run, job
+from tests.core.defects.upstream.batch_support import Run, job
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.work import CatchUp, Reconcile

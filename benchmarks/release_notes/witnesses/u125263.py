@@ -6,7 +6,7 @@ from benchmarks.release_notes.witnesses.requests_support import (
     WIDGETS,
     Api,
 )
-from tests.defects.upstream.batch_support import manifest
+from tests.core.defects.upstream.batch_support import manifest
 
 
 def harm() -> str | None:

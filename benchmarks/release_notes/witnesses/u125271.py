@@ -1,7 +1,7 @@
 """A pod whose probe names a host is created in a baseline namespace."""
 
 from benchmarks.release_notes.witnesses.requests_support import Api
-from tests.defects.upstream.batch_support import manifest, pod
+from tests.core.defects.upstream.batch_support import manifest, pod
 
 
 def harm() -> str | None:

@@ -1,6 +1,6 @@
 """A Job's pod runs to completion."""
 
-from tests.defects.upstream.batch_support import Run, job
+from tests.core.defects.upstream.batch_support import Run, job
 
 
 def harm() -> str | None:

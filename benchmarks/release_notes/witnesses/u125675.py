@@ -1,7 +1,7 @@
 """A pod loses and regains readiness before the controller's Endpoints cache is updated."""
 
 from benchmarks.release_notes.witnesses.requests_support import deliver_events
-from tests.defects.upstream.batch_support import Run, pod, service
+from tests.core.defects.upstream.batch_support import Run, pod, service
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.work import CatchUp, Reconcile
 

@@ -1,6 +1,6 @@
 """A pod is deleted while an init container between its two sidecars runs."""
 
-from tests.defects.upstream.batch_support import Run, pod
+from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour

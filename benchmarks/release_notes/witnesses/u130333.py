@@ -1,7 +1,7 @@
 """The controller sees its pod lose the finalizer before it sees the Job's final status."""
 
 from benchmarks.release_notes.witnesses.requests_support import deliver_events
-from tests.defects.upstream.batch_support import Run, job
+from tests.core.defects.upstream.batch_support import Run, job
 from wavetank.model.cluster.containers import FinishContainer
 from wavetank.model.cluster.work import CatchUp, Reconcile
 

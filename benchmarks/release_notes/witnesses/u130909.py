@@ -1,7 +1,7 @@
 """A Parallel StatefulSet with minReadySeconds gets a new image."""
 
 from benchmarks.release_notes.witnesses.requests_support import workload
-from tests.defects.upstream.batch_support import Run, pod_spec
+from tests.core.defects.upstream.batch_support import Run, pod_spec
 from wavetank.model.cluster.users import Apply
 
 

@@ -1,7 +1,7 @@
 """A pod requests admin access to three devices, and the node has two."""
 
 from benchmarks.release_notes.witnesses.requests_support import device_objects
-from tests.defects.upstream.batch_support import Run
+from tests.core.defects.upstream.batch_support import Run
 
 
 def harm() -> str | None:

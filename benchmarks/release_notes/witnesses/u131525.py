@@ -1,7 +1,7 @@
 """A client creates a CronJob that relies on the default of a pattern's status."""
 
 from benchmarks.release_notes.witnesses.requests_support import Api
-from tests.defects.upstream.batch_support import cron_job, job_spec
+from tests.core.defects.upstream.batch_support import cron_job, job_spec
 
 
 def harm() -> str | None:

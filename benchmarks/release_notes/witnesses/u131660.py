@@ -1,7 +1,7 @@
 """A claim takes the second of two devices, and then asks for all devices or else one."""
 
 from benchmarks.release_notes.witnesses.requests_support import device_objects
-from tests.defects.upstream.batch_support import Run
+from tests.core.defects.upstream.batch_support import Run
 
 
 def harm() -> str | None:

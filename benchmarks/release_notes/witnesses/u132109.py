@@ -1,7 +1,7 @@
 """A Job in backoff is deleted and recreated before the controller syncs it."""
 
 from benchmarks.release_notes.witnesses.requests_support import deliver_events
-from tests.defects.upstream.batch_support import Run, job
+from tests.core.defects.upstream.batch_support import Run, job
 from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.cluster.work import CatchUp
 

@@ -1,7 +1,7 @@
 """A pod has a pod-level CPU request, and its container requests ephemeral storage."""
 
 from benchmarks.release_notes.witnesses.requests_support import PODS, Api
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 
 
 def harm() -> str | None:

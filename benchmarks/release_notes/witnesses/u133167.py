@@ -1,7 +1,7 @@
 """Both victims disappear, and the scheduler sees that before it tries to delete them."""
 
 from benchmarks.release_notes.witnesses.requests_support import deliver_events
-from tests.defects.upstream.batch_support import Run, manifest, pod
+from tests.core.defects.upstream.batch_support import Run, manifest, pod
 from wavetank.model.cluster.users import Apply, DeletePod
 from wavetank.model.cluster.work import Reconcile
 

@@ -16,7 +16,7 @@ from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _CONFIGURATION_KINDS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
 

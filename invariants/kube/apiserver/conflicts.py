@@ -22,7 +22,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import Txn
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 WritesByRequest = FrozenMap[tuple[str, int], int]
 """A count for each request in flight, by its process and the number of its program."""

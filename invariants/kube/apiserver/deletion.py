@@ -23,7 +23,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action, Observation
+from wavetank.model.interface import Action, Observation
 
 
 @transition(

@@ -18,7 +18,7 @@ from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition(

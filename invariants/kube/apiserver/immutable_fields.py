@@ -34,7 +34,7 @@ from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import about
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _VALIDATED_METADATA: FieldRules = {"metadata": {"deletionGracePeriodSeconds": NEVER_INCREASES}}
 

@@ -20,7 +20,7 @@ from wavetank.model.apiserver.requests import Patch
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 DOCS = "Kubernetes documentation: Resize CPU and Memory Resources assigned to Containers"
 

@@ -13,7 +13,7 @@ from wavetank.invariants.kube.oracle.public_facts import is_in_flight, sent_to_a
 from wavetank.invariants.topics import Only
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition(

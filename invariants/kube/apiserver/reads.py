@@ -19,8 +19,8 @@ from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 CONCEPTS = "Kubernetes API concepts: resource versions"
 

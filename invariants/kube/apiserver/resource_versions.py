@@ -18,7 +18,7 @@ from wavetank.model.cluster.observed import ApiEvent, Corrupted
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action, Observation
+from wavetank.model.interface import Action, Observation
 
 CONVENTIONS = "Kubernetes API conventions"
 

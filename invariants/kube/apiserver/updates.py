@@ -22,7 +22,7 @@ from wavetank.model.apiserver.requests import Bind, Patch, Update, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _IDENTITY = {
     "metadata": dict.fromkeys(("uid", "name", "namespace", "creationTimestamp"), IMMUTABLE)

@@ -47,7 +47,7 @@ from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 SCHEDULER_RETRY_ROUNDS = 240
 """Rounds in which an unschedulable pod's backoff reaches its limit, so that a state repeats."""

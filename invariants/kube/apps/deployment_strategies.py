@@ -34,7 +34,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 MAX_REPLICAS_ANNOTATION = "deployment.kubernetes.io/max-replicas"
 

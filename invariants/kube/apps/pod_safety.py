@@ -21,8 +21,8 @@ from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.observed import PodStarted, PodStopped
-from wavetank.model.world import Action
 
 RunningPods = FrozenMap[str, tuple[str, str]]
 """(node, UID) of each running pod, by pod key."""

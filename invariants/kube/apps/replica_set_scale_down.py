@@ -27,7 +27,7 @@ from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def _has_started(pod: Pod) -> bool:

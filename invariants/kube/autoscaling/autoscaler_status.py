@@ -15,7 +15,7 @@ from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @eventually(

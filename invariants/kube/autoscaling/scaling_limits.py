@@ -21,7 +21,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 HPA = HorizontalPodAutoscaler.kind
 HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"

@@ -25,7 +25,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete, Patch, Update
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"
 LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"

@@ -33,7 +33,7 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 KnownJobs = FrozenMap[str, int | None]
 """The completionTime of a deleted Job, or None for a created one, by key."""

@@ -32,7 +32,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 MIN_BACKOFF = INITIAL_BACKOFF // 2
 """Seconds that must pass: half of the first documented delay, which leaves room for jitter."""

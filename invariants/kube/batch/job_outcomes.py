@@ -32,7 +32,7 @@ from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 Outcomes = frozenset[tuple[str, str, str]]
 """(Job UID, "succeeded" or "failed", pod identifier) for each pod that a Job may count."""

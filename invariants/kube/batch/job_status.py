@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.jobs import (
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def updated_jobs(observed: tuple[ApiEvent, ...]) -> Iterator[tuple[str, Job, JobStatus]]:

@@ -16,7 +16,7 @@ from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _CONTROLLERS = {owner.kind: name for name, (owner, _) in WORKLOAD_KINDS.items()}
 

@@ -16,8 +16,8 @@ from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 
 def _lease_change(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:

@@ -13,7 +13,7 @@ from wavetank.invariants.served.final_state import cluster_outcome, describe_fin
 from wavetank.model.api.json_text import json_value
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.real_components import ComponentFailed, ReleasesCompared
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition(

@@ -46,7 +46,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _MAX_FAILED_PODS = 4
 """On one node: an old pod and a surge pod, and a duplicate of each after a stale read."""

@@ -26,10 +26,10 @@ from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 REAL_REPEATS = 8
 """The limit for a real program, in which one sync may try five times (``retry.DefaultRetry``)."""

@@ -35,7 +35,7 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def _counts(owner: Any, dependents: list[Any], now: int) -> dict[str, int]:

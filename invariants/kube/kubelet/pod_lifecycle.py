@@ -30,9 +30,9 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodRejected, PodStopped
-from wavetank.model.world import Action
 
 POD_LIFECYCLE = "Kubernetes documentation: Pod Lifecycle"
 

@@ -27,7 +27,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.etcd.requests import KeyValue
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))

@@ -12,7 +12,7 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition("kube", source="status_manager.go: canBeDeleted", sees=(ApiEvent,), of=("Pod",))

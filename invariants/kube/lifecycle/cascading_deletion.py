@@ -27,7 +27,7 @@ from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Update
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 References = frozenset[tuple[str, str]]
 

@@ -37,7 +37,7 @@ from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> Any:

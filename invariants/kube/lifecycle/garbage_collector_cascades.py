@@ -16,7 +16,7 @@ from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def _had_orphan_finalizer(seen: ApiEvent) -> bool:

@@ -27,8 +27,8 @@ from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.requests import Finalize
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 FINALIZER = "kubernetes"
 

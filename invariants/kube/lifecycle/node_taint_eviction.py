@@ -23,7 +23,7 @@ from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 DEFAULT_TOLERATION_SECONDS = 300
 

@@ -25,7 +25,7 @@ from wavetank.model.client.flags import NO_TAINT_RETRY
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 CORDON_TAINT_CONTROLLER = "cordon-taint-controller"
 UNSCHEDULABLE_TAINT = "node.kubernetes.io/unschedulable"

@@ -18,7 +18,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _NODE_CONDITIONS = ("Ready", "Pressure")
 

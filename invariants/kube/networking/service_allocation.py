@@ -26,8 +26,8 @@ from wavetank.model.apiserver.requests import Patch
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 MAX_CREATE_SECONDS = 180
 """The longest creation of a Service that is safe. (A request times out after 60 seconds.)

@@ -33,7 +33,7 @@ from wavetank.model.apiserver.requests import Create
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def _is_direct(request: Any) -> bool:

@@ -48,7 +48,7 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 CLAIM, CLASS, BUDGET = "PersistentVolumeClaim", "StorageClass", "PodDisruptionBudget"
 _STORAGE = (CLAIM, "PersistentVolume", CLASS, "CSINode")

@@ -27,7 +27,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _SOURCE = "Kubernetes documentation: Dynamic Resource Allocation"
 _VERSIONED = (CLASS, SLICE, Node.kind)

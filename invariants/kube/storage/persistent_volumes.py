@@ -34,7 +34,7 @@ from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 DOCS = "Kubernetes documentation: Persistent Volumes"
 PROVISIONER = "csi-provisioner"

@@ -21,7 +21,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 DOCS = "Kubernetes documentation: Storage Object in Use Protection"
 

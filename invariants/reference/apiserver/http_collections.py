@@ -19,7 +19,7 @@ from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.objects import encode_object
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _TERM = re.compile(r"(!?)([-\w./]+)(?:(!?=)([^,]*)| (in|notin) \((.*?)\))?")
 _ZERO_VALUES = {"spec.hostNetwork": False, "spec.unschedulable": False, "status.replicas": 0}

@@ -41,7 +41,7 @@ from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 CONCEPTS = "Kubernetes API concepts"
 Observed = tuple[Exchanged, ...]

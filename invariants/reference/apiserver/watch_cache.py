@@ -25,9 +25,9 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.stalls import STALL
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 REGISTRY_PREFIX = "/registry/"
 NO_CACHED_OBJECTS: FrozenMap[str, Cached] = FrozenMap()

@@ -13,7 +13,7 @@ from wavetank.invariants.reference.oracle.state import informers
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.work import Receive
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @transition(

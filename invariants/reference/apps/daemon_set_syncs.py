@@ -46,9 +46,9 @@ from wavetank.model.client.observed import Asked, Notified, ReconcileBegan, Reco
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.same import once
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 BURST = 250
 """The most pods that one sync creates, and the most that it deletes."""

@@ -36,8 +36,8 @@ from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 
 def _resolve_surge(amount: int | str, replicas: int) -> int:

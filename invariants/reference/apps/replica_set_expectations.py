@@ -26,8 +26,8 @@ from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileB
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Observation
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Observation
 
 EXPECTATIONS_TIMEOUT = 300
 """Seconds after which the controller stops waiting for unobserved creations and deletions."""

@@ -28,7 +28,7 @@ from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @ghost(

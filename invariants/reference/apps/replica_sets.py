@@ -36,7 +36,7 @@ from wavetank.model.client.observed import Asked, Notified, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @history(

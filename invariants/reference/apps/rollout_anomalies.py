@@ -34,7 +34,7 @@ from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def _selected_pods(plane: ControlPlane, owner: Any) -> list[Pod]:

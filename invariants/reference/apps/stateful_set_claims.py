@@ -23,7 +23,7 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @trigger("kube", sees=(ApiEvent,), of=(PersistentVolumeClaim.kind,), only=Only(verbs=("deleted",)))

@@ -20,7 +20,7 @@ from wavetank.model.apiserver.requests import Get, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 

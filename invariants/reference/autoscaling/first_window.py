@@ -33,7 +33,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 DEFAULT_DOWNSCALE_WINDOW = 300
 

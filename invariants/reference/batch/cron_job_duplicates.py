@@ -25,7 +25,7 @@ from wavetank.model.api.times import parse_time
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 JobCounts = FrozenMap[str, int]
 

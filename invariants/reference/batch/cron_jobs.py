@@ -31,7 +31,7 @@ from wavetank.model.apiserver.requests import Create, Delete, Get, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @history(

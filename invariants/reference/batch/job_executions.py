@@ -22,9 +22,9 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine
 from wavetank.model.machines.observed import PodRejected, PodStarted
-from wavetank.model.world import Action
 
 
 def _job_uid(pod: Pod | None) -> str:

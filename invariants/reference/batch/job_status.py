@@ -41,8 +41,8 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 
 @frozen

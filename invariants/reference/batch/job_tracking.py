@@ -47,7 +47,7 @@ from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 TRACKING_DOCS = f"{JOB_DOCS}, tracking with finalizers; KEP-2307"
 

@@ -26,7 +26,7 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.apiserver.requests import Delete, Get
 from wavetank.model.client.observed import Answered, Asked, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @history(

@@ -25,7 +25,7 @@ MAX_ATTEMPTS = 5
 
 BUILT_IN_PROGRAMS = (
     *(f"wavetank.model.{each}" for each in ("controllers", "scheduler", "kubelet", "services")),
-    "wavetank.defects",
+    "wavetank.core.defects",
 )
 """Module prefixes of the checked programs. Users' controllers may retry as they like."""
 

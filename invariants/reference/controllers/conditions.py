@@ -18,7 +18,7 @@ from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 CONVENTIONS = "Kubernetes API conventions: typical status properties"
 

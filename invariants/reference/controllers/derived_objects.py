@@ -11,10 +11,10 @@ from wavetank.invariants.kube.oracle.state import has_http_requests
 from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.objects import encode_object
+from wavetank.model.assembled.kube import ONLY_FOR_CLIENTS
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
-from wavetank.model.worlds.kube import ONLY_FOR_CLIENTS
+from wavetank.model.interface import Action
 
 _MIRRORING = {"endpointslice.kubernetes.io/managed-by": "endpointslicemirroring-controller.k8s.io"}
 _NOT_MIRRORED = ("/last-applied-configuration", "/last-change-trigger-time")

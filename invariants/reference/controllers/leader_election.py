@@ -31,9 +31,9 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.leadership import MISS_DEADLINE, candidates, elects, leaders
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 MAX_SAFE_RESPONSE_DELAY = LEASE_DURATION - RENEW_DEADLINE - RETRY_PERIOD
 """The longest response delay, in seconds, that cannot cause two leaders at once."""

@@ -31,10 +31,10 @@ from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.invariants.reference.oracle.set_syncs import unseen_revisions
 from wavetank.invariants.triggers import Excused
 from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.assembled.kube import ON_REQUEST, STOCK
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
-from wavetank.model.worlds.kube import ON_REQUEST, STOCK
+from wavetank.model.interface import Action
 
 CHECK_INTERVAL = 30
 """Seconds between two checks."""

@@ -25,7 +25,7 @@ from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 EXPECTATIONS_TIMEOUT = 300
 """Seconds after which a controller stops waiting to observe the pods that it created."""

@@ -24,9 +24,9 @@ from wavetank.model.apiserver.requests import Delete, Finalize, Request, UpdateS
 from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 CHECKED_CONTROLLERS = (
     "address-repair",

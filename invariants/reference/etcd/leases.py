@@ -11,7 +11,7 @@ from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
 from wavetank.model.etcd.lease_requests import LeaseCheckpoint, LeaseKeepAlive
 from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.requests import Refused
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @always(

@@ -11,10 +11,10 @@ from wavetank.invariants.etcd.servers import describe_changed_keys
 from wavetank.invariants.invariant import sometimes, transition
 from wavetank.model.api.kinds import store_key
 from wavetank.model.apiserver.api_server import ApiServer
+from wavetank.model.assembled.full_state import FullWorld
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
-from wavetank.model.worlds.full_world import FullWorld
+from wavetank.model.interface import Action
 
 
 def cached_objects(server: ApiServer) -> FrozenMap[str, tuple[Any, int]]:

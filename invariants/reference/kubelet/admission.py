@@ -33,10 +33,10 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodRejected, PodStarted
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 OUT_OF_RESOURCE_PREFIX = "OutOf"
 """Prefix of the rejection reasons for insufficient resources, such as ``OutOfcpu``."""

@@ -31,10 +31,10 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 INITIAL_BACKOFF, MAX_BACKOFF, BACKOFF_RESET = 10, 300, 600
 """The first delay, the longest delay, and the run time that resets the backoff, in seconds."""

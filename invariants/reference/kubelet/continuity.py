@@ -23,8 +23,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.world import Action
 
 _OWN_FIELDS = ("message", "resources", "allocatedResources")
 _OWN_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")

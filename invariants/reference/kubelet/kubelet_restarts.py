@@ -19,9 +19,9 @@ from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.observed import PodStarted
-from wavetank.model.world import Action
 
 
 @transition(

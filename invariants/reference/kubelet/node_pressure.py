@@ -27,9 +27,9 @@ from wavetank.model.apiserver.requests import Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import NodeName, ProcessName
-from wavetank.model.world import Action
 
 HEARTBEAT = "heartbeat"
 PRESSURE_CONDITIONS = {"MemoryPressure": "memory", "DiskPressure": "ephemeral-storage"}

@@ -37,9 +37,9 @@ from wavetank.model.apiserver.requests import Request, Update
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 LEASE_RENEW_INTERVAL = 10
 

@@ -47,7 +47,7 @@ from wavetank.model.apiserver.requests import Delete, Get
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 _READ_KINDS = ("ConfigMap", "Secret", "PersistentVolumeClaim", "Node")
 

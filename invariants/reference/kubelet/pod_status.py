@@ -27,9 +27,9 @@ from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.world import Action
 
 
 def _as_reported(pod: Pod, sandbox: Sandbox, creating_reason: str) -> Iterator[ContainerRun]:

@@ -29,10 +29,10 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady
+from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 
 @transition(

@@ -17,8 +17,8 @@ from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.pod_sizes import Sizes
 from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.world import Action
 
 
 def _sizes(spec: PodSpec) -> Sizes:

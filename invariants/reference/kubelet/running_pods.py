@@ -22,8 +22,8 @@ from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.observed import PodStarted
-from wavetank.model.world import Action
 
 
 @transition("kube", source="Kubernetes documentation: Nodes", sees=(PodStarted,))

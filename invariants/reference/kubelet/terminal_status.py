@@ -24,10 +24,10 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodRejected
-from wavetank.model.world import Action
 
 FAILURE_REASONS = ("Evicted", "DeadlineExceeded", "NodeAffinity", "OutOf")
 """The prefixes of the reasons for which a kubelet fails a pod, whatever its exit codes."""

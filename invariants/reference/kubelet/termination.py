@@ -35,11 +35,11 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodStopped
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 
 @transition("kube", source="Pod Lifecycle: Termination of Pods", sees=(PodStopped,))

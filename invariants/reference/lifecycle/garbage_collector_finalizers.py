@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Update
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
-from wavetank.model.world import Observation
+from wavetank.model.interface import Observation
 
 
 @history(

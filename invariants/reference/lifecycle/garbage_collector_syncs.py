@@ -20,9 +20,9 @@ from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileB
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
 from wavetank.model.stored_names import stored_name
-from wavetank.model.world import Action
 
 
 @history(

@@ -20,8 +20,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 LEASE_RENEWAL_SECONDS = 10
 """Seconds between two renewals of a node's Lease."""

@@ -36,8 +36,8 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 DEFAULT_TOLERATION_SECONDS = 300
 """Seconds for which a pod without a matching toleration tolerates these taints."""

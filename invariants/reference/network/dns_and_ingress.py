@@ -18,9 +18,9 @@ from wavetank.invariants.network.kube_proxy import slices_of
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.services.outcome import Requested, Resolved
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 DNS_PROCESS, INGRESSES = ProcessName("cluster-dns"), ProcessName("ingress-controller")
 

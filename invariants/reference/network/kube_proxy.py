@@ -26,8 +26,8 @@ from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.observed import RulesWritten
-from wavetank.model.world import Action
 
 PROXY_PROCESS_PREFIX = "kube-proxy-"
 

@@ -37,7 +37,7 @@ from wavetank.model.apiserver.requests import Create, Delete, Update
 from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 def _find_topology_errors(view: View, service: Service, each: EndpointSlice) -> Iterator[str]:

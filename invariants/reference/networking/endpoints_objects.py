@@ -21,7 +21,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @history("kube", source="endpoints_controller.go", sees=(Asked,), by=(ENDPOINTS_CONTROLLER,))

@@ -23,8 +23,8 @@ from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRa
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 
 @transition(

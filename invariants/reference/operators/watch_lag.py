@@ -23,8 +23,8 @@ from wavetank.model.apiserver.watch_cache import NO_OBJECTS
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import Moment, Uid
-from wavetank.model.world import Action
 
 WATCH_LAG_ISSUE = "kubernetes/kubernetes issue 130767"
 

@@ -33,8 +33,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 
 @history(

@@ -29,7 +29,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.requests import Evict
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 POD_OR_BUDGET = (Pod.kind, PodDisruptionBudget.kind)
 

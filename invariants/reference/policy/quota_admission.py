@@ -40,8 +40,8 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.work import ReceiveAnswer
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 Charges = FrozenMap[str, tuple[FrozenMap[str, int], ...]]
 

@@ -24,7 +24,7 @@ from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Asked, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @history(

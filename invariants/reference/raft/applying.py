@@ -14,13 +14,13 @@ from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.inputs import input_invariant, remains_leader
 from wavetank.invariants.raft.quorums import changed_nodes, members_of
 from wavetank.invariants.reference.raft.flow_control import encoded_size, payload_of
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action
 
 _WAIT_FOR_DISK_TYPES = (
     Type.APP_RESP,

@@ -15,13 +15,13 @@ from wavetank.invariants.raft.quorums import (
     members_of,
     nodes_of,
 )
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.log import data_size, payload_size
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import Role
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action
 
 
 @always("raft", source="etcd-io/raft tracker/progress.go", reads=members_of)

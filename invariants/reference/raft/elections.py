@@ -18,10 +18,10 @@ from wavetank.invariants.raft.quorums import (
     members_of,
     voters_in,
 )
+from wavetank.model.interface import Action
 from wavetank.model.raft.message import TRANSFER, Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
-from wavetank.model.world import Action
 
 
 @transition("raft", source="does not reset its election timer", reads=members_of)

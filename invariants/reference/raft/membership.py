@@ -13,11 +13,11 @@ from wavetank.invariants.raft.quorums import (
     members_of,
     voters_in,
 )
+from wavetank.model.interface import Action
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, Configuration, Transition
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.node import NONE, Role
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action
 
 
 @always(

@@ -23,8 +23,8 @@ from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.interface import Action
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
 
 _schedulers = processes_where(is_scheduler)
 

@@ -33,7 +33,7 @@ from wavetank.model.client.observed import Asked, Reserves
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.leadership import leaders
 from wavetank.model.cluster.observed import Bound
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @history(

@@ -39,8 +39,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 MAX_EXHAUSTIVE_NODES = 100
 """The largest cluster in which every node is a candidate. Larger clusters are sampled."""

@@ -24,8 +24,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 LOOP_THRESHOLD = 3
 """Repetitions after which evictions for the same reason count as an endless loop."""

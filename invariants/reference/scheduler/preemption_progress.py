@@ -42,8 +42,8 @@ from wavetank.model.client.observed import (
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-from wavetank.model.world import Action
 
 
 def _is_preempted(pod: Pod) -> bool:

@@ -31,7 +31,7 @@ from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 MAX_CHECKED_PODS = 48
 """The largest number of cached pods for which every event is checked."""

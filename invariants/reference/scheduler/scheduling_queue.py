@@ -39,8 +39,8 @@ from wavetank.model.client.observed import (
 )
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
 from wavetank.model.scheduler.scheduler import SCHEDULER
-from wavetank.model.world import Action
 
 FLUSH_INTERVAL = 300
 """The longest wait of an unschedulable pod, in seconds (``podMaxInUnschedulablePodsDuration``)."""

@@ -25,7 +25,7 @@ from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 MAX_WAIT_FOR_UNMOUNT = 360
 """Seconds after which a volume is detached from a node that is not ready, even if it is mounted."""

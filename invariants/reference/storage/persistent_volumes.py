@@ -42,7 +42,7 @@ from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 
 @history("kube", source=f"{DOCS}, binding and provisioning", sees=(Asked,), by=(BINDER,))

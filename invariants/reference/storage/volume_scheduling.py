@@ -30,7 +30,7 @@ from wavetank.model.apiserver.requests import Bind, Update
 from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 SOURCE = "plugins/volumebinding/binder.go"
 

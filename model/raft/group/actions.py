@@ -11,13 +11,13 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[RaftGroup]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.interface import Rule
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle
 from wavetank.model.raft.conf_change import Transition as JointTransition
 from wavetank.model.raft.group.actions import (
@@ -22,7 +23,6 @@ from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NONE, Role
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule
 
 
 def _change(group: RaftGroup, what: str, member: MemberId, change: ConfChange) -> Moved:

@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import Any, Protocol
 
+from wavetank.model.interface import Observation
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.node import ReadState
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 Done = tuple[Any, tuple[Observation, ...]]
 """The application's new state and the observations it emitted."""

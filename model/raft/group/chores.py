@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Rule, Schedule, Steps
 from wavetank.model.raft.group.actions import Moved, OfMember, allowed, members, why_spent
 from wavetank.model.raft.group.disk import Disk, compacted
 from wavetank.model.raft.group.group import RaftGroup, became, give
 from wavetank.model.raft.group.member import Local, Member, Outcome, snapshot_of
 from wavetank.model.raft.snapshot import compact
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule, Schedule, Steps
 
 
 @frozen

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
 from wavetank.model.raft.group.actions import Moved, OfMember, is_down, members
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.group.member import Local
 from wavetank.model.raft.group.observed import Ticked
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
 
 @frozen

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Rule
 from wavetank.model.raft.group.actions import Moved, OfMember, is_down, members
 from wavetank.model.raft.group.disk import left_after_crash
 from wavetank.model.raft.group.group import RaftGroup, became
 from wavetank.model.raft.group.member import Outcome, crash_member, restart_member, tear_member
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule
 
 KEPT = ("nothing", "part", "everything")
 

@@ -11,6 +11,7 @@ from collections.abc import Hashable
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Transition
 from wavetank.model.network.messages import Network
 from wavetank.model.raft.group.application import VALUES, Application
 from wavetank.model.raft.group.config import REPLICATION_ONLY as REPLICATION_ONLY
@@ -22,7 +23,6 @@ from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, Role, Stable
 from wavetank.model.sorts import Ascending, MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Transition
 
 
 @frozen(slots=False)

@@ -9,11 +9,11 @@ from collections.abc import Callable
 
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.raft.group.actions import Moved, OfMember, OnLink, links, members, never
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import MessageType
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Rule, Transition
 
 
 def _in_flight(action: type[OnLink]) -> Callable[[RaftGroup], tuple[Action, ...]]:

@@ -21,6 +21,7 @@ from typing import Any
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.raft.configure import apply_conf_change
 from wavetank.model.raft.group.application import VALUES, Application, ValueList
 from wavetank.model.raft.group.disk import (
@@ -62,7 +63,6 @@ from wavetank.model.raft.step import step
 from wavetank.model.raft.timers import tick, time_out
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Observation
 
 
 @frozen(slots=False)

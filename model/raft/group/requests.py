@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.interface import Rule, Transition
 from wavetank.model.raft.group.actions import Moved, OfMember, bounded, cannot_ask, proposed
 from wavetank.model.raft.group.group import RaftGroup, became
 from wavetank.model.raft.group.member import read_asked
@@ -9,7 +10,6 @@ from wavetank.model.raft.group.observed import ReadInvoked
 from wavetank.model.raft.log import unplaced
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule, Transition
 
 
 @frozen

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.interface import Row, Rule
 from wavetank.model.raft.group.administration import (
     CHANGE_MEMBER,
     FORGET_LEADER,
@@ -54,7 +55,6 @@ from wavetank.model.raft.group.requests import RetryRead as RetryRead
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT, REPORT_UNREACHABLE
 from wavetank.model.raft.group.transport import ReportSnapshot as ReportSnapshot
 from wavetank.model.raft.group.transport import ReportUnreachable as ReportUnreachable
-from wavetank.model.world import Row, Rule
 
 _BY_ITSELF: tuple[Row[RaftGroup], ...] = (
     TIME_OUT,

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Generator
 
+from wavetank.model.interface import Action, Schedule, Steps
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.actions import OfMember, why_spent
 from wavetank.model.raft.group.administration import CHANGES, JOINTLY
@@ -16,7 +17,6 @@ from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Action, Schedule, Steps
 
 _Part = Generator[Action, RaftGroup, RaftGroup]
 

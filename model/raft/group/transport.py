@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.interface import Rule
 from wavetank.model.raft.group.actions import Moved, OfMember, allowed, links, message_to
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import MessageType
@@ -9,7 +10,6 @@ from wavetank.model.raft.node import Role
 from wavetank.model.raft.progress import Progress, ProgressState
 from wavetank.model.sorts import MemberId
 from wavetank.model.values import frozen
-from wavetank.model.world import Rule
 
 
 def _somebody_leads(group: RaftGroup) -> bool:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import lru_cache
 
+from wavetank.model.interface import Action, Row
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import RULES, Apply, Deliver, HearDisk, Sync
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action, Row
 
 PASSES_MOST = 12
 """Maximum number of passes over all members to reach quiescence. A write takes about three."""

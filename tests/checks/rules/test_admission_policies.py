@@ -9,9 +9,9 @@ from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.rules import pod_security, rbac, readiness_gates, webhooks
 from wavetank.checks.runner import check
 from wavetank.cli import main
-from wavetank.inventory.configuration import build_kube_config
-from wavetank.inventory.installation import as_installed
 from wavetank.manifests import read_manifests
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.installation import as_installed
 
 ERROR, WARNING, NOTE = Severity.WRONG, Severity.WARNING, Severity.NOTE
 RBAC = "rbac.authorization.k8s.io/v1"

@@ -7,8 +7,8 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.rules.port_clashes import suspect_port_clashes
 from wavetank.checks.rules.quorums import suspect_quorums
-from wavetank.inventory.configuration import build_kube_config
 from wavetank.manifests import read_manifests
+from wavetank.manifests.inventory.configuration import build_kube_config
 
 ROUTES = "cluster { routes: [nats://web-0.web:6222, nats://web-1.web:6222] }"
 JETSTREAM = f"jetstream {{ store_dir: /data }}\n{ROUTES}"

@@ -15,7 +15,7 @@ import pytest
 import wavetank.cli.hunt
 from tests.cli.regressions.terminal import ROOT, Printed, Wavetank, saved
 from wavetank.cli import main
-from wavetank.hunts.hunt import HuntProgress
+from wavetank.search.hunts.hunt import HuntProgress
 
 # Nothing that is found is lost.
 

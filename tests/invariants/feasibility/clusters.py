@@ -5,8 +5,8 @@ from random import Random
 from typing import Any
 
 from wavetank.invariants.feasibility import PlacementProblem
-from wavetank.inventory.demand import PodDemand
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.model.api.objects import decode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve

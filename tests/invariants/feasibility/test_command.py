@@ -10,10 +10,10 @@ import yaml
 
 from tests.invariants.feasibility.clusters import HOST, REQUIRED, ZONE, problem
 from wavetank.cli import main
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility.grouping import scheduling_shape
 from wavetank.manifests import read_manifests
 from wavetank.manifests.dump import read_dump
-from wavetank.support.errors import BadInput
 
 Ask = Callable[..., tuple[int, str]]
 WEB = {"matchLabels": {"app": "web"}}

@@ -10,19 +10,19 @@ import pytest
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
-from wavetank.api_histories import history_of_run
 from wavetank.cli import main
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.defects.kube.a4_bookmark_ahead_of_events import WITH_READER
-from wavetank.drivers.random_walk import generate_episodes
-from wavetank.extensions import invariants_for
-from wavetank.histories.jepsen import History
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.defects.kube.a4_bookmark_ahead_of_events import WITH_READER
+from wavetank.core.extensions import invariants_for
+from wavetank.core.histories.api_histories import history_of_run
+from wavetank.core.histories.jepsen import History
+from wavetank.core.models import layer_named
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.histories.offline import check_linearizability
+from wavetank.model.assembled.full_state import FullConfig
 from wavetank.model.cluster.work import CatchUp, Reconcile, Send
 from wavetank.model.sorts import ProcessName
-from wavetank.model.worlds.full_world import FullConfig
-from wavetank.worlds import layer_named
+from wavetank.search.walks.random_walk import generate_episodes
 
 SEVERAL = evolve(WITH_READER, api_servers=3)
 WORLDS = {"kube": (SEVERAL, 60), "full": (FullConfig(SEVERAL), 12)}

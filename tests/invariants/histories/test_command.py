@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from wavetank.cli import main
-from wavetank.histories.jepsen import read_history
+from wavetank.core.histories.jepsen import read_history
 from wavetank.invariants.histories.conflict import find_minimal_conflict
 
 STALE = """\

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from wavetank.cli import main
-from wavetank.histories.jepsen import parse_history
+from wavetank.core.histories.jepsen import parse_history
 from wavetank.invariants.histories import offline
 from wavetank.invariants.histories.conflict import find_minimal_conflict
 from wavetank.invariants.histories.offline import Operation, Specification, check_linearizability

@@ -6,9 +6,9 @@ from random import Random
 import pytest
 
 from wavetank.cli import linearizable, main
-from wavetank.histories import jepsen
+from wavetank.core.histories import jepsen
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.histories.offline import check_linearizability
-from wavetank.support.errors import BadInput
 
 
 def events(written, read):

@@ -13,14 +13,14 @@ from hypothesis import strategies as st
 
 from tests.external_data import needs
 from tests.paths import SHARED
-from wavetank.histories.jepsen import read_history
+from wavetank.core.histories.jepsen import read_history
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.histories.offline import (
     Operation,
     check_linearizability,
     find_first_violation,
 )
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, TEXT_SPEC
-from wavetank.support.errors import BadInput
 
 HISTORIES = SHARED / "conformance" / "histories"
 needs_histories = needs(HISTORIES)

@@ -6,16 +6,16 @@ import pytest
 from attrs import evolve
 
 from tests.invariants.kube.controllers.planted_faults import with_spec
-from wavetank.defects.bank import defect_named
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named, invariants_for
-from wavetank.generation.clusters import Cluster
+from wavetank.core.defects.bank import defect_named
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
-from wavetank.model.worlds.kube import KUBE
-from wavetank.model.worlds.network import NETWORK
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
-from wavetank.traces.trace_file import read_trace
+from wavetank.model.assembled.kube import KUBE
+from wavetank.model.assembled.network import NETWORK
+from wavetank.search.generation.clusters import Cluster
+from wavetank.search.scenarios.player import Player
 
 TRACES = Path(__file__).parents[3] / "traces"
 

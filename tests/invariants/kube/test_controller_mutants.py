@@ -4,9 +4,12 @@ from importlib import import_module
 
 import pytest
 
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.defects.defect import Defect, Replacement
-from wavetank.extensions import invariant_named, invariants_for
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config, with_spec
+from wavetank.core.variants.kube import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.networking.service_allocation import service_cluster_ip_is_immutable
 from wavetank.invariants.reference.policy.resource_quotas import (
@@ -18,6 +21,7 @@ from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service, ServiceSpec
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.requests import Create, Update
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
 from wavetank.model.cluster.containers import LoseReadiness
@@ -28,10 +32,6 @@ from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod, RollOut
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.references import Reference
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config, with_spec
-from wavetank.variants.kube import VARIANTS
 
 
 def gives(value):

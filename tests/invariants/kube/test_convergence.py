@@ -25,13 +25,13 @@ from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.api_server import start_api_server
 from wavetank.model.apiserver.requests import Create
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Transition
-from wavetank.model.worlds.kube import KUBE
+from wavetank.model.interface import Transition
 
 
 def settled(rounds: int = 4) -> ControlPlane:

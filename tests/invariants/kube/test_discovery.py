@@ -8,7 +8,7 @@ import pytest
 import wavetank.invariants.kube as kube_package
 from tests.apart import Done, apart
 from wavetank.cli import main
-from wavetank.support.discovery import invariant_modules
+from wavetank.core.support.discovery import invariant_modules
 
 NEW_INVARIANT = '''
 from wavetank.invariants.invariant import always

@@ -13,24 +13,24 @@ from tests.invariants.kube.controllers.planted_faults import (
     cluster,
     with_spec,
 )
-from wavetank.defects.bank import defect_named
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named, invariants_for
+from wavetank.core.defects.bank import defect_named
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.api_custom import schema_errors
 from wavetank.model.api.codec import decode
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import DeploymentStrategy
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.api_requests import SendRequest
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ApiRequest, ObjectPatch
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import read_scenarios, read_written
+from wavetank.search.scenarios.search import ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import read_scenarios, read_written
 
 
 def recovered(config, *script):

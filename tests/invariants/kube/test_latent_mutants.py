@@ -4,13 +4,15 @@ from random import Random
 
 import pytest
 
-from wavetank.drivers.paced_walk import PacedWalk
-from wavetank.drivers.pool import RunPool
-from wavetank.drivers.request_failures import RequestFailureInjector
-from wavetank.extensions import invariant_named
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.kube_swarm import random_config
+from wavetank.core.variants.kubelet import build_object
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Delete
+from wavetank.model.assembled.kube import KUBE
+from wavetank.model.assembled.network import NETWORK
 from wavetank.model.client.asks import Reconciled
 from wavetank.model.cluster.failures import BreakWatch, RefuseWrite
 from wavetank.model.cluster.rare_wishes import DeleteWith, TaintNode
@@ -18,11 +20,9 @@ from wavetank.model.cluster.users import Apply, DeletePod, Drain
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.references import Found
-from wavetank.model.worlds.kube import KUBE
-from wavetank.model.worlds.network import NETWORK
-from wavetank.runs.run import Run
-from wavetank.variants.kube_swarm import random_config
-from wavetank.variants.kubelet import build_object
+from wavetank.search.walks.paced_walk import PacedWalk
+from wavetank.search.walks.pool import RunPool
+from wavetank.search.walks.request_failures import RequestFailureInjector
 
 COLLECTOR, BUDGETS = "garbage-collector", "disruption-controller"
 
@@ -108,7 +108,7 @@ def test_a_read_that_is_made_once_fails_in_its_turn(monkeypatch) -> None:
     pod = build_object("Pod", "a", spec={"nodeName": "n1", "containers": [container]})
     name = "container_waits_on_config_read_error"
     start = start_of(KUBE, warm("references", objects=(pod,), warm_up=0), name)
-    monkeypatch.setattr("wavetank.drivers.request_failures.BUDGET_SHARE", 100)
+    monkeypatch.setattr("wavetank.search.walks.request_failures.BUDGET_SHARE", 100)
 
     def broken() -> set[str]:
         random = Random(0)

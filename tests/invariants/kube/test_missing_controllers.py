@@ -3,13 +3,13 @@
 import pytest
 from attrs import evolve
 
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named, variants_of
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.users import RollOut
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.worlds import layer_named, variants_of
 
 CHECKER = Checker.of(KUBE, invariants_for(KUBE))
 

@@ -6,15 +6,15 @@ import pytest
 from attrs import evolve
 
 from benchmarks.scripted_bugs import judge_script
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.defects.source_edit import SourceEdit
-from wavetank.extensions import invariant_named
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import forget_initial_states
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Level
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import forget_initial_states
-from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import shipped_seeds
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.scenarios.search import ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import shipped_seeds
 
 SCRIPTED_BUGS = {
     "U53690": "hpa_scales_within_its_limits",

@@ -2,18 +2,18 @@
 
 import pytest
 
-from wavetank.defects.bank import defect_named
-from wavetank.extensions import invariant_named
+from wavetank.core.defects.bank import defect_named
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.building_blocks import web_replica_set, with_owners
+from wavetank.core.variants.kube import VARIANTS
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.rare_wishes import SwitchOff
 from wavetank.model.cluster.users import Apply, DeleteObject, Scale
 from wavetank.model.cluster.work import CatchUp, Reconcile
 from wavetank.model.evolve import evolve
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.variants.building_blocks import web_replica_set, with_owners
-from wavetank.variants.kube import VARIANTS
 
 COLLECTOR = "garbage-collector"
 WORKS = 3 * [CatchUp("database-operator")]

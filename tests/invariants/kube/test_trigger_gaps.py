@@ -5,13 +5,13 @@ import json
 import pytest
 from attrs import evolve
 
-from wavetank.extensions import invariant_named
-from wavetank.generation.clusters import build_cluster
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.kubelet.resizes import pod_resize_completes_or_reports_pending
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.scenarios.player import Player
 
 
 def play(name, recipe, script):

@@ -3,20 +3,20 @@
 import pytest
 from attrs import evolve
 
-from wavetank.defects.bank import defect_named
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariants_for
-from wavetank.generation.clusters import Cluster
+from wavetank.core.defects.bank import defect_named
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.revisions import holds_template
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.wire import freeze
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import web_deployment
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.search.generation.clusters import Cluster
+from wavetank.search.scenarios.player import Player
 
 BREAK = "hold job-controller/Job; break_watch job-controller/Job"
 RECREATE = "delete_object Job; settle; apply Job; settle; release; settle"

@@ -4,17 +4,17 @@ import pytest
 from attrs import evolve
 
 from benchmarks.scripted_bugs import judge_script
-from tests.defects.upstream import apps_support as apps
-from tests.defects.upstream import batch_support as batch
-from wavetank.defects.bank import all_defects, put_back
-from wavetank.defects.source_edit import SourceEdit
-from wavetank.extensions import invariants_for
+from tests.core.defects.upstream import apps_support as apps
+from tests.core.defects.upstream import batch_support as batch
+from wavetank.core.defects.bank import all_defects, put_back
+from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Level
 from wavetank.model.api.wire import freeze
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.users import RollOut
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
 
 SCRIPTED_BUGS = {
     "U6992": "replicaset_deletes_pending_pods_first",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from attrs import evolve
 
+from wavetank.core.variants.network import VARIANTS
 from wavetank.invariants.network.kube_proxy import kube_proxy_rules_converge
 from wavetank.invariants.network.requests import (
     last_requests,
@@ -16,14 +17,13 @@ from wavetank.invariants.network.requests import (
     service_with_ready_pod_eventually_responds,
     session_affinity_targets,
 )
+from wavetank.model.assembled.network import NETWORK
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import Ask
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import NO_RULES
 from wavetank.model.services.outcome import ANSWERED, LOST, Outcome, Requested
 from wavetank.model.sorts import Uid
-from wavetank.model.worlds.network import NETWORK
-from wavetank.variants.network import VARIANTS
 
 DOORS: ControlPlane = NETWORK.start(VARIANTS["traffic_policies"])
 ASK = Ask("n1", "web.default:80")

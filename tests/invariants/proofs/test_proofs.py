@@ -7,12 +7,12 @@ import pytest
 import z3
 
 from wavetank import BOOL, Proof, Sort, exists, prove
-from wavetank.defects.bank import defect_named
-from wavetank.extensions import has_invariant
+from wavetank.core.defects.bank import defect_named
+from wavetank.core.extensions import has_invariant
+from wavetank.core.proofs.catalogue import proof_named
 from wavetank.invariants.proofs import BUILT_IN_PROOFS, PROVED_INVARIANTS, REFINED_COMPONENTS
 from wavetank.invariants.proofs.language.obligations import obligations
 from wavetank.invariants.proofs.language.system import Bug
-from wavetank.proofs.catalogue import proof_named
 
 SMALL = [name for name in BUILT_IN_PROOFS if name not in ("raft", "membership")]
 

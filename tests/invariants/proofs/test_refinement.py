@@ -19,13 +19,13 @@ from wavetank import (
     refinement_invariants,
 )
 from wavetank.cli import main
-from wavetank.hunts.hunt import HuntOptions
-from wavetank.hunts.request import HuntRequest
+from wavetank.core.models import variants_of
+from wavetank.core.proofs.refinement import summarize
 from wavetank.model.raft.group.config import REPLICATION_ONLY
-from wavetank.proofs.refinement import summarize
+from wavetank.search.hunts.hunt import HuntOptions
+from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful import RaftMachine
 from wavetank.stateful.statistics import take_totals
-from wavetank.worlds import variants_of
 
 QUICK = HuntOptions(polishes=False, shrinks=False)
 

@@ -13,9 +13,12 @@ from typing import Any
 
 from attrs import evolve as attrs_evolve
 
+from wavetank.core.models import world_named
+from wavetank.core.support.discovery import invariant_modules
 from wavetank.invariants.invariant import Invariant, Kind, Level, declared_invariants
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.network.messages import Network
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.disk import Disk, Write
@@ -27,9 +30,6 @@ from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, NodeConfig, Role, Stable, Unstable
 from wavetank.model.raft.progress import Progress
 from wavetank.model.raft.start import start_node
-from wavetank.model.world import Observation
-from wavetank.support.discovery import invariant_modules
-from wavetank.worlds import world_named
 
 for package in world_named("raft").invariants:
     for module in invariant_modules(package):

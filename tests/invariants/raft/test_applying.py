@@ -2,12 +2,12 @@
 
 from tests.invariants.raft.by_hand import group_of, holds, member, said, with_node
 from tests.model.raft.group.driving import after, at_rest, led
+from wavetank.model.assembled.raft import RAFT
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.observed import Applied
 from wavetank.model.raft.group.rules import ApplyEntry, Compact, Propose, Sync
 from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.node import ReadState
-from wavetank.model.worlds.raft import RAFT
 
 
 def test_a_snapshot_leaves_the_entries_that_slow_followers_may_need() -> None:

@@ -3,7 +3,8 @@
 from typing import Any
 
 from tests.invariants.raft.by_hand import group_of, holds, leader, log_of, member, node_of, said
-from wavetank.defects.bank import defect_named, put_back
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.model.assembled.raft import RAFT
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.chores import ApplyEntry
@@ -15,7 +16,6 @@ from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NodeConfig, ReadState, Role, Unstable
 from wavetank.model.raft.progress import Progress, ProgressState
-from wavetank.model.worlds.raft import RAFT
 
 GUARDED = NodeConfig(pre_vote=True, check_quorum=True)
 FOLLOWER = member(2, term=2, log=log_of(1, 2), limits=GUARDED, leader=1)

@@ -17,8 +17,10 @@ from tests.invariants.raft.by_hand import (
     value_of,
 )
 from tests.model.raft.group.driving import after, led, node
-from wavetank.defects.bank import defect_named, put_back
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.runs.recovery import CalmResult, run_calm_phase
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.raft import RAFT
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
@@ -35,8 +37,6 @@ from wavetank.model.raft.group.rules import (
     TimeOut,
 )
 from wavetank.model.raft.log import Log
-from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.calm import CalmResult, run_calm_phase
 
 
 def calm(name: str, group: RaftGroup, defect: str = "", **changes: Any) -> CalmResult[RaftGroup]:

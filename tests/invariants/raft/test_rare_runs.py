@@ -3,9 +3,12 @@
 from typing import Any
 
 from tests.model.raft.group.driving import node
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.raft import RAFT
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.raft.group.rules import (
     Apply,
@@ -22,9 +25,6 @@ from wavetank.model.raft.group.rules import (
     TimeOut,
     TransferLeadership,
 )
-from wavetank.model.world import Action
-from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.run import Run
 
 
 class Story:

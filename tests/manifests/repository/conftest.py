@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.real_programs import program
+from tests.core.support.real_programs import program
 
 
 @pytest.fixture(autouse=True)

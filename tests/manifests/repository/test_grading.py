@@ -12,7 +12,7 @@ from wavetank.checks.comparison.dropped_fields import without_dropped_fields
 from wavetank.checks.comparison.pairing import Pair
 from wavetank.checks.environments import prepare
 from wavetank.checks.runner import check, run_static_checks
-from wavetank.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import Extent
 
 ROLE, BINDING = MAY_CREATE

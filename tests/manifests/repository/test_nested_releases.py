@@ -12,8 +12,8 @@ from wavetank.checks.fixes.proposals import PROPOSERS, Subject
 from wavetank.checks.grading import grade
 from wavetank.checks.rules.claims import check_claims
 from wavetank.checks.runner import check
-from wavetank.inventory.addresses import in_command
-from wavetank.inventory.workloads import workloads_of
+from wavetank.manifests.inventory.addresses import in_command
+from wavetank.manifests.inventory.workloads import workloads_of
 
 
 def kustomization(*objects):

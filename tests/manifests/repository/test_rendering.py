@@ -6,10 +6,10 @@ import pytest
 
 from tests.checks.pairs import THREE, shop
 from tests.manifests.repository.layouts import BASE, chart, read, replicas, unread, write
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.repository import Renderer, read_repository
-from wavetank.support.errors import BadInput
 
 COMPONENT = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
 OVERLAYS = BASE | {

@@ -19,9 +19,9 @@ from tests.manifests.repository.layouts import BASE, URL, custom, read, replicas
 from wavetank.checks.comparison.baseline import may_be_replaced
 from wavetank.checks.environments import prepare
 from wavetank.checks.runner import check, run_static_checks
-from wavetank.inventory.addresses import in_command, split_commands
-from wavetank.inventory.configuration import build_kube_config
-from wavetank.inventory.installation import as_installed
+from wavetank.manifests.inventory.addresses import in_command, split_commands
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.installation import as_installed
 from wavetank.manifests.repository.setup_steps import created_objects
 
 HOST = "kubernetes.io/hostname"

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
 from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 
 
 class Client:

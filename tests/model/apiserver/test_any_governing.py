@@ -10,9 +10,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.model.apiserver.test_any_request import POD, somewhere_else
-from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest
+from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 
 CORE = "/api/v1/namespaces/default"
 AMOUNTS = {"cpu": "1", "memory": "1Gi"}

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from wavetank.conform.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest
+from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 
 LABELS = {"app": "web"}
 POD = {"containers": [{"name": "web", "image": "web:1", "ports": [{"containerPort": 80}]}]}

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from tests.model.apiserver.conftest import Client
+from wavetank.core.support.cel import cel_rules
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.support.cel import cel_rules
 
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 SHIPS = "/apis/sea.example.com/v1/namespaces/default/ships"

@@ -7,9 +7,9 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.apiserver.release import CURRENT, V1_20
 from wavetank.model.apiserver.rendering import object_data
+from wavetank.model.assembled.kube import kube_layer
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import kube_layer
 
 PODS = "/api/v1/namespaces/default/pods"
 

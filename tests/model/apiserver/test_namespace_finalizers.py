@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.defects.upstream.batch_support import Run, manifest
+from tests.core.defects.upstream.batch_support import Run, manifest
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.atomic import handle

@@ -32,9 +32,9 @@ from wavetank.model.client.process import (
 )
 from wavetank.model.client.view import View
 from wavetank.model.digest import digest
+from wavetank.model.interface import Observation
 from wavetank.model.machines.commands import Inspect
 from wavetank.model.program import NoProgram, ProgramError
-from wavetank.model.world import Observation
 
 NOW = Around(View(now=100))
 OK = Response(201)

@@ -12,6 +12,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Bind, Create
+from wavetank.model.assembled.kube import kube_layer
 from wavetank.model.client.asks import Reconciling
 from wavetank.model.client.controller import controller
 from wavetank.model.client.view import View
@@ -19,8 +20,7 @@ from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.world import Action, Model, Observation
-from wavetank.model.worlds.kube import kube_layer
+from wavetank.model.interface import Action, Model, Observation
 
 
 def make_pods(view: View, key: str) -> Reconciling:

@@ -6,13 +6,18 @@ from operator import attrgetter
 import pytest
 from attrs import evolve
 
-from tests.model.worlds.contract.test_contract import all_of
-from wavetank.generation.clusters import build_cluster
+from tests.model.assembled.contract.test_contract import all_of
+from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.variants.restrictions import Restrictions
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import DeploymentStrategy
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.full import FULL
+from wavetank.model.assembled.full_state import FullConfig
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
@@ -22,12 +27,7 @@ from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import Send
 from wavetank.model.digest import digest
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.full import FULL
-from wavetank.model.worlds.full_world import FullConfig
-from wavetank.model.worlds.kube import KUBE
-from wavetank.traces.codec import from_json_data, to_json_data
-from wavetank.variants.restrictions import Restrictions
+from wavetank.search.generation.clusters import build_cluster
 
 POD, REPLICA_SET = "default/web-1-1", "default/web-1"
 GATES = FrozenMap({"schedulingGates": (FrozenMap({"name": "example.com/wait"}),)})

@@ -42,11 +42,11 @@ from wavetank import (
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.rows import ROWS
 from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import kube_layer
 from wavetank.model.client.index import Cache
 from wavetank.model.cluster.cluster import CLIENTS
 from wavetank.model.cluster.config import batch_job, example_node, web_deployment
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import kube_layer
 
 WEBSITE = CustomKind("example.com/v1", "Website")
 DEFINITION = decode_object(

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 from attrs import evolve
 
-from wavetank.defects.bank import defect_named
+from wavetank.core.defects.bank import defect_named
 from wavetank.model.apiserver.ranges import ADDRESSES, RangeAllocation
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
@@ -16,8 +17,7 @@ from wavetank.model.cluster.stalls import ResumeServer, StallServer
 from wavetank.model.cluster.users import Apply, Scale
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
-from wavetank.model.worlds.kube import KUBE
+from wavetank.model.interface import Action
 
 
 def after(faults: dict[str, int], *actions: Action) -> ControlPlane:

@@ -20,7 +20,7 @@ from wavetank.model.cluster.users import (
     Uncordon,
 )
 from wavetank.model.cluster.work import CatchUp
-from wavetank.model.world import NotEnabled
+from wavetank.model.interface import NotEnabled
 
 
 def test_scaling_changes_the_deployment_once(running):

@@ -15,7 +15,7 @@ from wavetank.model.client.life import notice
 from wavetank.model.client.process import Around, Process, hear, reconcile
 from wavetank.model.client.view import View
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Observation
+from wavetank.model.interface import Observation
 
 Answers = Callable[[Request], Response]
 

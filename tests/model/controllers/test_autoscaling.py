@@ -12,13 +12,13 @@ from wavetank.model.api.autoscaling import (
     ScaleTarget,
 )
 from wavetank.model.api.meta import ObjectMeta, condition
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.autoscaling.behavior import History, limited
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
 
 
 def world(load: str | None, replicas: int = 1, **spec: Any) -> ControlPlane:

@@ -22,6 +22,8 @@ from wavetank.model.api.pod import Container, PodSpec, PodTemplate
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.apiserver.requests import Create, Delete, Request, Response, UpdateStatus
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.controllers.cron_job.clock import zone_named
@@ -29,8 +31,6 @@ from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.controllers.cron_job.schedule import schedule
 from wavetank.model.controllers.job.time_to_live import TIME_TO_LIVE
 from wavetank.model.sorts import Uid
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
 
 MORNING = parse_time("2026-03-02T08:00:00Z") or 0
 

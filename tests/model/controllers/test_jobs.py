@@ -21,6 +21,8 @@ from wavetank.model.api.meta import Condition, ObjectMeta, condition
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Create, Delete, Response, Update, UpdateStatus
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.controllers.job.controller import JOB
@@ -30,8 +32,6 @@ from wavetank.model.controllers.job.tally import TRACKING
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES
 from wavetank.model.sorts import Uid
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
 
 Run = tuple[ControlPlane, Job]
 

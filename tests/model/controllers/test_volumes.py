@@ -22,11 +22,11 @@ from wavetank.model.api.storage import (
 from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.apiserver.atomic import handle
 from wavetank.model.apiserver.requests import Delete
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import GIB, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
 
 KUBE_NODES = {node.metadata.name: node for node in KubeConfig().nodes}
 

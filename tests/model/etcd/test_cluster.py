@@ -4,6 +4,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.model.assembled.etcd import ETCD
 from wavetank.model.etcd.actions import CommitBackend
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
 from wavetank.model.etcd.quiet import Replicate
@@ -11,6 +12,7 @@ from wavetank.model.etcd.requests import Compact, Put, Range, RangeReply
 from wavetank.model.etcd.watch import Cancelled
 from wavetank.model.etcd.watch_actions import FillStream
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.config import REPLICATION_ONLY
 from wavetank.model.raft.group.rules import (
     Apply,
@@ -25,8 +27,6 @@ from wavetank.model.raft.group.rules import (
 )
 from wavetank.model.raft.group.rules import Compact as CompactLog
 from wavetank.model.raft.message import MessageType
-from wavetank.model.world import Action
-from wavetank.model.worlds.etcd import ETCD
 
 FAULTS = FrozenMap({"crash": 3, "drop": 9, "duplicate": 3})
 

@@ -2,8 +2,11 @@
 
 from attrs import evolve
 
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.etcd import RECONFIGURED_GROUP, VARIANTS
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.etcd import ETCD
 from wavetank.model.etcd.client_actions import AskFor, Put
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.etcd.lease_actions import PassSecond, UseLease
@@ -11,9 +14,6 @@ from wavetank.model.etcd.operator_actions import Operate
 from wavetank.model.etcd.quiet import Replicate
 from wavetank.model.etcd.watch_actions import OpenWatch
 from wavetank.model.raft.group.rules import Compact, Cut, TimeOut
-from wavetank.model.worlds.etcd import ETCD
-from wavetank.runs.run import Run
-from wavetank.variants.etcd import RECONFIGURED_GROUP, VARIANTS
 
 
 def test_a_client_gives_up_when_its_server_gets_the_write_in_a_snapshot() -> None:

@@ -4,11 +4,14 @@ from typing import Any
 
 import pytest
 
-from wavetank.defects.bank import defect_named, put_back
-from wavetank.defects.defect import Replacement
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.defects.defect import Replacement
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.etcd import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.etcd.leases import etcd_leases_expire_without_keepalive
+from wavetank.model.assembled.etcd import ETCD
 from wavetank.model.etcd import client_actions as client
 from wavetank.model.etcd.actions import RunCompaction
 from wavetank.model.etcd.cluster import CHOSEN_LEASES, EtcdWorld
@@ -27,12 +30,9 @@ from wavetank.model.etcd.snapshot_actions import HealLate, OpenSnapshot
 from wavetank.model.etcd.stories import AskAfterTask, MissChanges, RenewLate
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Transition
 from wavetank.model.raft.conf_change import ChangeType, ConfChangeSingle
 from wavetank.model.raft.group.rules import Crash, Isolate, Restart, Tick, TimeOut
-from wavetank.model.world import Action, Transition
-from wavetank.model.worlds.etcd import ETCD
-from wavetank.runs.run import Run
-from wavetank.variants.etcd import VARIANTS
 
 CHECKER = Checker.of(ETCD, invariants_for(ETCD))
 ONE, TWO = "client 1", "client 2"

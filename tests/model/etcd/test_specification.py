@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 
-from wavetank.conform.etcd.sequences import sequences
 from wavetank.invariants.etcd.specification import SPECIFIED_REQUESTS, KeySpace, apply_with_changes
 from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.mvcc import Store
+from wavetank.selftest.conformance.etcd.sequences import sequences
 
 
 def is_asked_in_worlds(request: Any) -> bool:

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.etcd import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.etcd.specification import KeySpace, apply_request
 from wavetank.invariants.reference.etcd.watches import etcd_watch_stream_bounded_and_ends_on_cancel
+from wavetank.model.assembled.etcd import ETCD
 from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.client_actions import AskForAll
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
@@ -19,9 +22,6 @@ from wavetank.model.etcd.watch_actions import FillStream, OpenWatch
 from wavetank.model.etcd.wishes import WISHES, About
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.rules import TimeOut
-from wavetank.model.worlds.etcd import ETCD
-from wavetank.runs.run import Run
-from wavetank.variants.etcd import VARIANTS
 
 CLIENT = "client 1"
 

@@ -12,16 +12,16 @@ from wavetank.model.api.pod import Container, Pod, PodSpec, Probe
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.atomic import handle
 from wavetank.model.apiserver.requests import Request
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.world import Action
-from wavetank.model.worlds.kube import KUBE
 
 KEY = "default/one"
 

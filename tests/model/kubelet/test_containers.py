@@ -8,6 +8,7 @@ from attrs import evolve
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.containers import ContainerCrashes, FinishContainer, StopContainer
@@ -16,7 +17,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.containers import BackOff, next_back_off, seconds_to_wait, to_start
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.container import EXIT_CODES, ContainerRun, ended
-from wavetank.model.worlds.kube import KUBE
 
 INIT, SIDECAR = Container("init", "a:1"), Container("log", "b:1", restart_policy="Always")
 MAIN = Container("main", "c:1")

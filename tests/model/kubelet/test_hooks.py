@@ -7,10 +7,10 @@ import pytest
 from tests.model.kubelet.scenes import KEY, Scene, container, pod, scene
 from wavetank.model.api.pod import Container
 from wavetank.model.apiserver.requests import Delete
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.containers import StopContainer
 from wavetank.model.kubelet.hooks import hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.worlds.kube import KUBE
 
 
 def sleeps(seconds: int) -> Container:

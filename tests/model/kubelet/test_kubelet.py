@@ -18,10 +18,10 @@ from wavetank.model.client.process import Around, Process, hear, reconcile
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
 from wavetank.model.kubelet.kubelet import HEARTBEAT, kubelet
 from wavetank.model.machines.machine import Machine
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
-from wavetank.model.world import Observation
 
 KEY = "default/web-1"
 MACHINE = Machine(example_node("n1", "zone-a"), bad_images=("web:bad",))

@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.model.api.meta import condition
 from wavetank.model.cluster.clients import Call
 from wavetank.model.scheduler.snapshot import pod_requests
-from wavetank.serve.cluster import empty_cluster
-from wavetank.serve.session import Session
+from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.session import Session
 
 SPACE = "/api/v1/namespaces/default"
 

@@ -5,18 +5,18 @@ from __future__ import annotations
 from attrs import evolve
 
 from tests.model.kubelet.scenes import Scene, container, pod, scene
-from wavetank.extensions import invariants_for
-from wavetank.generation.clusters import build_cluster
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Delete
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.work import Restart
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.scenarios.player import Player
 
 PROXY = evolve(pod(container()), metadata=ObjectMeta("proxy", "kube-system"))
 KEY = "kube-system/proxy-n1"

@@ -4,6 +4,8 @@ from collections.abc import Iterable
 
 import pytest
 
+from wavetank.model.assembled.raft import RAFT
+from wavetank.model.interface import Action, NotEnabled
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup
 from wavetank.model.raft.group.observed import Applied, BecameLeader, ReadConfirmed
 from wavetank.model.raft.group.rules import (
@@ -21,8 +23,6 @@ from wavetank.model.raft.group.rules import (
     TimeOut,
 )
 from wavetank.model.raft.node import Role
-from wavetank.model.world import Action, NotEnabled
-from wavetank.model.worlds.raft import RAFT
 
 ELECT_1 = (TimeOut(1), Sync(1), Deliver(1, 2), Sync(2), Deliver(2, 1))
 """Member 1 is elected by itself and member 2."""

@@ -3,10 +3,10 @@
 import pytest
 
 from tests.paths import TESTS
-from wavetank.conform.json_lines import read_json_lines
-from wavetank.conform.scheduler.placement_log import differences
+from wavetank.selftest.conformance.json_lines import read_json_lines
+from wavetank.selftest.conformance.scheduler.placement_log import differences
 
-RECORDING = TESTS / "conform/recorded/scheduler_1.34.jsonl.gz"
+RECORDING = TESTS / "selftest/conformance/recorded/scheduler_1.34.jsonl.gz"
 
 
 @pytest.mark.slow

@@ -4,24 +4,24 @@ from typing import Any
 
 import pytest
 
+from tests.checks.whatif.dumps import attaches, decoded, node, pods, with_disk
 from tests.model.controllers.conftest import Driven
-from tests.whatif.dumps import attaches, decoded, node, pods, with_disk
-from wavetank.defects.kube.f11_cascade import HIGH
-from wavetank.extensions import invariant_named
-from wavetank.extensions.scheduler_plugins import validate_plugin
+from wavetank.core.defects.kube.f11_cascade import HIGH
+from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions.scheduler_plugins import validate_plugin
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.scheduler import ONE_PER_NODE, TWO_SCHEDULERS, config_in_zones, web_pod
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.wire import Rest
+from wavetank.model.assembled.kube import KUBE, kube_layer
 from wavetank.model.client.life import due
 from wavetank.model.cluster.work import Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.program import ProgramError
 from wavetank.model.scheduler import affinity, cache, filters, plugins, queue, volumes
 from wavetank.model.scheduler.scheduler import scheduler
-from wavetank.model.worlds.kube import KUBE, kube_layer
 from wavetank.own import Plugin, Refusal, Wait
-from wavetank.runs.run import Run
-from wavetank.support.errors import BadInput
-from wavetank.variants.scheduler import ONE_PER_NODE, TWO_SCHEDULERS, config_in_zones, web_pod
 
 NO = Refusal(("no",))
 

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from wavetank.defects.kube.f11_cascade import HIGH, full_cluster_config
+from wavetank.core.defects.kube.f11_cascade import HIGH, full_cluster_config
+from wavetank.core.variants.kube import deployment_with_priority
 from wavetank.model.api.meta import condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import CatchUp, Restart
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.scheduler.scheduler import SCHEDULER
-from wavetank.model.world import Action
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
-from wavetank.variants.kube import deployment_with_priority
 
 FULL = full_cluster_config(
     {"n1": 500},

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.whatif.dumps import (
+from tests.checks.whatif.dumps import (
     HOST,
     ZONE,
     apart,
@@ -19,6 +19,7 @@ from tests.whatif.dumps import (
     thing,
     with_disk,
 )
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.api.label_keys import with_label_keys
@@ -31,7 +32,6 @@ from wavetank.model.scheduler.decision import decide, nodes_to_find
 from wavetank.model.scheduler.memory import Memory
 from wavetank.model.scheduler.profile import CURRENT, Profile, profile_of
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
-from wavetank.support.errors import BadInput
 
 TWO = node("n1"), node("n2", zone="b")
 

@@ -4,8 +4,18 @@ from typing import Any
 
 import pytest
 
+from tests.checks.whatif.dumps import (
+    ZONE,
+    apart,
+    attaches,
+    decoded,
+    node,
+    pods,
+    spread,
+    thing,
+    with_disk,
+)
 from tests.model.scheduler.test_profiles import chosen
-from tests.whatif.dumps import ZONE, apart, attaches, decoded, node, pods, spread, thing, with_disk
 from wavetank.model.api.meta import key_of
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.scheduler.decision import decide

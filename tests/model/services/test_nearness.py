@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from wavetank.core.variants.network import build_service
 from wavetank.model.api.node import Node
 from wavetank.model.api.service import Endpoint, EndpointConditions, ServicePort
 from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.assembled.network import NETWORK, NetworkConfig
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import example_node, web_deployment
 from wavetank.model.cluster.connections import Connect, Continue
@@ -12,12 +14,10 @@ from wavetank.model.cluster.containers import ContainerCrashes, LoseReadiness
 from wavetank.model.cluster.traffic import Ask
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.machines.forwarding import Backend
 from wavetank.model.services.nearness import near
 from wavetank.model.services.outcome import Continued, Outcome, Requested
-from wavetank.model.world import Action
-from wavetank.model.worlds.network import NETWORK, NetworkConfig
-from wavetank.variants.network import build_service
 
 
 def at(zone: str, node: str = "", *, ready: bool = True, hinted: bool = True) -> Endpoint:

@@ -6,7 +6,9 @@ from typing import Any
 
 import pytest
 
+from wavetank.core.variants.network import VARIANTS, build_service, node_port
 from wavetank.model.api.service import ServicePort
+from wavetank.model.assembled.network import NETWORK, NetworkConfig
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.containers import StopContainer
@@ -14,11 +16,9 @@ from wavetank.model.cluster.failures import Crash, CrashNode
 from wavetank.model.cluster.traffic import Ask, AskFromOutside, Browse
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.cluster.work import CatchUp
+from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, Outcome, Requested
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Action
-from wavetank.model.worlds.network import NETWORK, NetworkConfig
-from wavetank.variants.network import VARIANTS, build_service, node_port
 
 
 class Cluster:

@@ -12,15 +12,15 @@ from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, 
 from wavetank.checks.locations import WORKLOAD_FIELDS, object_index
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
 from wavetank.checks.runner import CheckResult
-from wavetank.inventory.generated_secrets import generated_secrets, is_unmounted
-from wavetank.inventory.suppliers import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.generated_secrets import generated_secrets, is_unmounted
+from wavetank.manifests.inventory.suppliers import (
     MIN_OUTSIDE_SECRETS,
     THE_CLUSTER,
     declared_names,
     find_supplier,
 )
-from wavetank.inventory.workloads import kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.repository.setup_steps import SETUP_FILE
 
 REGRESSIONS = (

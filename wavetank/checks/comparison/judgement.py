@@ -23,21 +23,21 @@ from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests
 from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.checks.upgrade.plan import Upgrade, entries_of, plan_between
 from wavetank.checks.upgrade.releases import is_same, plan_releases
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import MANIFESTS_WORLD, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
-from wavetank.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
-from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters import adapter_for
+from wavetank.manifests.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.read import Extent
 from wavetank.manifests.repository import Environment
 from wavetank.manifests.resource import Resource
-from wavetank.runs.run import Run
-from wavetank.support.errors import BadInput
-from wavetank.traces.trace import Trace
-from wavetank.worlds import MANIFESTS_WORLD, layer_named
 
 MAX_DEPENDENTS = 10
 """The most users of a changed ConfigMap or the like that are simulated. Static checks see all."""

@@ -13,10 +13,10 @@ from typing import NamedTuple
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.upgrades import REMOVED_IN_USE
-from wavetank.inventory.container_settings import containers_of, environment_of
-from wavetank.inventory.generated_secrets import generated_secrets
-from wavetank.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import containers_of, environment_of
+from wavetank.manifests.inventory.generated_secrets import generated_secrets
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
 from wavetank.model.api.pod import Container
 
 

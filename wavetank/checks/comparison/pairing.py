@@ -9,10 +9,10 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.inventory.addresses import in_setting
+from wavetank.core.support.differences import differences
 from wavetank.manifests.documents import Document
+from wavetank.manifests.inventory.addresses import in_setting
 from wavetank.manifests.repository import Environment, Release, Repository
-from wavetank.support.differences import differences
 
 MIN_LIKENESS = 0.6
 """The share of their words that two objects have in common if one is the other, renamed."""

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from attrs import frozen
 
+from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.manifests.repository.workspace import git_root
-from wavetank.support.errors import BadInput, did_you_mean
 
 ABSENT, LINK, SUBMODULE = "000000", "120000", "160000"
 """Git's file modes."""

@@ -29,11 +29,11 @@ from wavetank.checks.comparison.versions import Versions
 from wavetank.checks.environments import merge_results, prepare
 from wavetank.checks.findings import Severity
 from wavetank.checks.runner import CheckOptions, CheckResult
+from wavetank.core.support.deadlines import time_limit
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository
 from wavetank.manifests.repository.kustomize import FILE_NAMES
 from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
-from wavetank.support.deadlines import time_limit
 
 
 def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str) -> CheckResult:

@@ -15,16 +15,16 @@ from wavetank.checks.rules.operations import ADD_BUDGET, ALLOW_ONE_DISRUPTION, a
 from wavetank.checks.rules.scheduling import HONOR_TAINTS
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
 from wavetank.invariants.statements import Reason
-from wavetank.inventory.attachments import needs_attachment
-from wavetank.inventory.container_settings import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.behaviours import parse_behaviours
+from wavetank.manifests.inventory.attachments import needs_attachment
+from wavetank.manifests.inventory.container_settings import (
     concurrent_containers_of,
     may_be_database,
     pod_spec_path,
 )
-from wavetank.inventory.nodes import is_pinned, why_one_per_node
-from wavetank.inventory.workloads import Workload, kind_and_key_of, pod_of, scaler_of
-from wavetank.manifests import Manifests
-from wavetank.manifests.behaviours import parse_behaviours
+from wavetank.manifests.inventory.nodes import is_pinned, why_one_per_node
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, pod_of, scaler_of
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.wire import thaw
 from wavetank.model.controllers.scaling import Strategy

@@ -19,12 +19,12 @@ from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.rules import declared
 from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import with_short_jobs
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility.deadline import WorkLimit
-from wavetank.inventory.configuration import build_kube_config
-from wavetank.inventory.workloads import workloads_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.workloads import workloads_of
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.support.errors import BadInput
 
 MAX_OBJECTS, SOLVER_SECONDS = 500, 5.0
 """A fix is tried among up to this many objects, with this limit for the solver."""

@@ -17,16 +17,16 @@ from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.problem import node_terms_of, spreads_of, topology_domain
 from wavetank.invariants.feasibility.transforms import needs_rescheduling
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.assumptions import (
+from wavetank.manifests.inventory.assumptions import (
     ASSUME_STAYS_UNREADY,
     ASSUME_TERMINATED,
     ASSUME_UNMANAGED_MOVE,
     find_assumptions,
     has_stricter_replacement,
 )
-from wavetank.inventory.budgets import is_unready, list_operated_pods
-from wavetank.inventory.demand import PodDemand
-from wavetank.inventory.devices import list_device_assumptions, list_unknown
+from wavetank.manifests.inventory.budgets import is_unready, list_operated_pods
+from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.devices import list_device_assumptions, list_unknown
 from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.devices import claim_references
 from wavetank.model.api.pod import Pod, PodSpec, is_active

@@ -10,9 +10,9 @@ from copy import copy
 from attrs import evolve
 
 from wavetank.invariants.feasibility.problem import format_object_name
-from wavetank.inventory.demand import PodDemand
-from wavetank.inventory.workloads import workloads_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.workloads import workloads_of
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 

@@ -13,6 +13,7 @@ from wavetank.checks.placing.rejections import (
     find_rejecting_loss,
     find_rollout_rejections,
 )
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility import (
     ZONE_LABEL,
     Infeasible,
@@ -30,13 +31,12 @@ from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.problem import topology_domain
 from wavetank.invariants.feasibility.transforms import without_terminating_pods
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.budgets import build_disruption_budgets
-from wavetank.inventory.demand import REVISION_LABELS, PodDemand
-from wavetank.inventory.workloads import Workload
+from wavetank.manifests.inventory.budgets import build_disruption_budgets
+from wavetank.manifests.inventory.demand import REVISION_LABELS, PodDemand
+from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.causes import nearest
 from wavetank.model.controllers.daemon_set.placing import surge
 from wavetank.model.controllers.scaling import Strategy
-from wavetank.support.errors import BadInput
 
 ALL_WORKLOADS = "all"
 

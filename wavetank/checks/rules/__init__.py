@@ -43,7 +43,7 @@ from functools import cache
 from importlib import import_module
 from typing import Any
 
-from wavetank.support.discovery import modules_below
+from wavetank.core.support.discovery import modules_below
 
 
 @cache

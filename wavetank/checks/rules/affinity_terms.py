@@ -15,16 +15,16 @@ from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.container_settings import pod_spec_path
-from wavetank.inventory.demand import REVISION_LABELS
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import pod_spec_path
+from wavetank.manifests.inventory.demand import REVISION_LABELS
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     pod_of,
     with_replicas_at_most,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.users import Apply

@@ -13,15 +13,15 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import hpa_scales_up_under_load
-from wavetank.inventory.admission import Admission
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
     scales_from_zero,
     with_replicas_at_most,
     workloads_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod

@@ -23,7 +23,8 @@ from wavetank.invariants.operations.object_intent import (
 )
 from wavetank.invariants.operations.rollouts_and_drains import planned_node_drain_completes
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.budgets import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.budgets import (
     KINDS_WITHOUT_SCALE,
     OwnedPods,
     blocks_drains,
@@ -32,14 +33,13 @@ from wavetank.inventory.budgets import (
     limits_of,
     operator_of,
 )
-from wavetank.inventory.workloads import (
+from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
     scaler_of,
     selected_workloads,
     workloads_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import matches
 
 SELECTS_NO_PODS = FindingType(

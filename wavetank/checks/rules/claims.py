@@ -20,17 +20,17 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.attachments import is_storage_known, needs_attachment
-from wavetank.inventory.cluster_size import may_have_one_node
-from wavetank.inventory.nodes import is_pinned
-from wavetank.inventory.placeholders import DEFAULT_STORAGE_CLASS
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import is_storage_known, needs_attachment
+from wavetank.manifests.inventory.cluster_size import may_have_one_node
+from wavetank.manifests.inventory.nodes import is_pinned
+from wavetank.manifests.inventory.placeholders import DEFAULT_STORAGE_CLASS
+from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
     with_replicas_at_most,
     workloads_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.manifests.read import Extent
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.carried import within
@@ -44,8 +44,8 @@ from wavetank.model.api.storage import (
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Cordon, Scale
 from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.interface import Action
 from wavetank.model.same import once
-from wavetank.model.world import Action
 
 NO_VOLUME = FindingType(
     "pvc-unbound",

@@ -11,13 +11,13 @@ from collections.abc import Iterator
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.failing_containers import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.failing_containers import (
     ADVICE_BY_REASON,
     FailingContainer,
     find_failing_containers,
 )
-from wavetank.inventory.workloads import kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 

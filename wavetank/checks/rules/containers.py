@@ -19,16 +19,16 @@ from wavetank.invariants.operations.object_intent import (
     workload_pods_are_created_and_scheduled,
 )
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.container_settings import containers_of
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.behaviours import parse_behaviours
+from wavetank.manifests.inventory.container_settings import containers_of
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     pod_of,
     with_replicas_at_most,
 )
-from wavetank.manifests import Manifests
-from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.manifests.releases import releases_of
 from wavetank.manifests.repository.contents import PLACEHOLDER
 from wavetank.model.frozen_map import FrozenMap

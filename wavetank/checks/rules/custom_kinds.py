@@ -12,24 +12,24 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.checks.timeline import summarize_run
-from wavetank.extensions import invariant_named, loaded_extensions
+from wavetank.core.extensions import invariant_named, loaded_extensions
+from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
     reasons_in,
 )
-from wavetank.inventory.workloads import kind_and_key_of, selected_workloads, workloads_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters import SURGE_PODS
+from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads, workloads_of
 from wavetank.manifests.resource import Resource
 from wavetank.manifests.unmodelled_kinds import find_pod_field
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Scale
-from wavetank.runs.run import Run
-from wavetank.traces.record import build_trace
-from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 UNKNOWN_PODS = FindingType("custom-kind-has-pods", "Pods of a custom resource are not simulated")
 NO_SURGE_ROOM = FindingType(

@@ -19,6 +19,7 @@ from wavetank.checks.experiment import Experiment, Name, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
+from wavetank.core.support.errors import did_you_mean
 from wavetank.invariants.operations.object_intent import (
     workload_pods_are_created_and_scheduled,
     workload_pods_pass_admission,
@@ -26,17 +27,26 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.generated_secrets import generated_secrets
-from wavetank.inventory.installation import BLANK_SECRET_VALUE
-from wavetank.inventory.placeholders import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.generated_secrets import generated_secrets
+from wavetank.manifests.inventory.installation import BLANK_SECRET_VALUE
+from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
     class_references,
     config_references,
 )
-from wavetank.inventory.runtime_objects import creating_jobs, has_named_creator, is_filled_later
-from wavetank.inventory.suppliers import declared_names, names_in_resources
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of, pod_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.runtime_objects import (
+    creating_jobs,
+    has_named_creator,
+    is_filled_later,
+)
+from wavetank.manifests.inventory.suppliers import declared_names, names_in_resources
+from wavetank.manifests.inventory.workloads import (
+    Workload,
+    all_pod_sources,
+    kind_and_key_of,
+    pod_of,
+)
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.config import Secret
@@ -46,7 +56,6 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import Reference, in_volumes
 from wavetank.model.same import once
-from wavetank.support.errors import did_you_mean
 
 MISSING_DEPENDENCY = FindingType(
     "missing-dependency",

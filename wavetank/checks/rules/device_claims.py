@@ -10,16 +10,16 @@ from difflib import get_close_matches
 
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.inventory.calls import pod_spec_path
-from wavetank.inventory.devices import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import pod_spec_path
+from wavetank.manifests.inventory.devices import (
     claimed,
     classes_of,
     given_devices,
     has_known_devices,
     list_device_assumptions,
 )
-from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.model.api.devices import claim_references
 
 MISSING = FindingType(

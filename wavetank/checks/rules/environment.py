@@ -12,16 +12,16 @@ from typing import Any, NamedTuple
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.inventory.admission import Admission
-from wavetank.inventory.container_settings import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     concurrent_containers_of,
     containers_of,
     environment_of,
     pod_spec_path,
 )
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod

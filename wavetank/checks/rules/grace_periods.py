@@ -12,20 +12,20 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.scripted_pods import catch_up, declared_behaviours, with_scripts
 from wavetank.invariants.operations.pod_intent import containers_stop_gracefully
-from wavetank.inventory.container_settings import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import (
     concurrent_containers_of,
     environment_of,
     pod_spec_path,
 )
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.pod import Container
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import DeletePod
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds, sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.life import LEFT_AFTER_HOOK
-from wavetank.model.world import Action
 
 GRACE_TOO_SHORT = FindingType("grace-period-too-short", "Shutdown outlasts the grace period")
 

@@ -19,18 +19,18 @@ from wavetank.checks.call_graph import called_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.dependencies import dependencies_of, report_missing
-from wavetank.inventory.addresses import split_commands
-from wavetank.inventory.calls import Call, all_calls, pod_spec_path, script_of, waits
-from wavetank.inventory.generated_secrets import generated_secrets
-from wavetank.inventory.installation import HELM_HOOK
-from wavetank.inventory.runtime_objects import creating_jobs
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.addresses import split_commands
+from wavetank.manifests.inventory.calls import Call, all_calls, pod_spec_path, script_of, waits
+from wavetank.manifests.inventory.generated_secrets import generated_secrets
+from wavetank.manifests.inventory.installation import HELM_HOOK
+from wavetank.manifests.inventory.runtime_objects import creating_jobs
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.manifests.releases import annotations_of, releases_of
 from wavetank.manifests.resource import Resource
 from wavetank.model.kubelet.references import Reference

@@ -18,15 +18,15 @@ from wavetank.invariants.operations.rollouts_and_drains import planned_node_drai
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.budgets import describe_limit
-from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.budgets import describe_limit
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Drain
+from wavetank.model.interface import Action
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.world import Action
 
 SELECTS_JOB_PODS = FindingType("pdb-selects-job-pods", "PodDisruptionBudget selects a Job's pods")
 

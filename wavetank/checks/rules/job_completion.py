@@ -24,16 +24,16 @@ from wavetank.invariants.operations.pod_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.calls import mounted_files
-from wavetank.inventory.container_settings import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import mounted_files
+from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     containers_of,
     image_name_of,
     is_database,
     pod_spec_path,
 )
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.batch import CronJob, Job, JobSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container
@@ -41,10 +41,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.controllers.cron_job.controller import CRON_JOB
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.life import next_end
-from wavetank.model.world import Action
 
 SIDECAR = FindingType(
     "job-sidecar-never-exits", "Sidecar keeps a Job from completing", is_blocking=True

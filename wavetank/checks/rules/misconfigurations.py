@@ -32,27 +32,27 @@ from wavetank.invariants.operations.workload_lifecycle import (
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     scaler_of,
     workloads_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.manifests.unmodelled_kinds import is_delivery_kind
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.cluster.users import DeleteObject
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.controllers.autoscaling.metrics import USAGE
 from wavetank.model.controllers.deployment import DEPLOYMENT
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 ROLLBACK_STUCK = FindingType(
     "rollback-stuck", "StatefulSet rollback gets stuck", "a bad version cannot be rolled back"

@@ -25,7 +25,8 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
@@ -33,13 +34,12 @@ from wavetank.inventory.workloads import (
     scales_from_zero,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import Ask
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 NO_ELIGIBLE_NODE = FindingType(
     "no-eligible-node",

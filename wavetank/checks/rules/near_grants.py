@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from wavetank.inventory.permissions import ANY_NAME, account_name_of, policy_of
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.permissions import ANY_NAME, account_name_of, policy_of
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.access import Binding
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.wire import Rest

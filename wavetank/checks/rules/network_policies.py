@@ -28,11 +28,11 @@ from wavetank.invariants.operations.object_intent import service_request_reaches
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.addresses import Address
-from wavetank.inventory.calls import Call, all_calls, calls_in_secrets, template_pod
-from wavetank.inventory.container_settings import is_database
-from wavetank.inventory.workloads import Workload, all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.addresses import Address
+from wavetank.manifests.inventory.calls import Call, all_calls, calls_in_secrets, template_pod
+from wavetank.manifests.inventory.container_settings import is_database
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, selected_workloads
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import key_of

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.inventory.nodes import why_one_per_node
-from wavetank.inventory.workloads import kind_and_key_of, workloads_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.nodes import why_one_per_node
+from wavetank.manifests.inventory.workloads import kind_and_key_of, workloads_of
 from wavetank.model.controllers.scaling import Strategy
 
 SPARE_NODE = FindingType("rollout-needs-spare-node", "Rollout needs a spare node")

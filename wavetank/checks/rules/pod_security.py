@@ -12,16 +12,16 @@ from wavetank.invariants.operations.object_intent import workload_pods_pass_admi
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.calls import pod_spec_path
-from wavetank.inventory.creation import is_unapplied
-from wavetank.inventory.installation import as_initial_object
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import pod_spec_path
+from wavetank.manifests.inventory.creation import is_unapplied
+from wavetank.manifests.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     pod_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.admission.pod_security import (

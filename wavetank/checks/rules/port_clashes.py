@@ -20,13 +20,13 @@ from wavetank.invariants.operations.object_intent import (
     workload_pods_are_created_and_scheduled,
 )
 from wavetank.invariants.operations.pod_intent import job_eventually_completes
-from wavetank.inventory.container_settings import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     concurrent_containers_of,
     environment_of,
 )
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, PodSpec

@@ -26,16 +26,16 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.calls import texts_of
-from wavetank.inventory.container_settings import command_line_of
-from wavetank.inventory.placeholders import config_references
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import texts_of
+from wavetank.manifests.inventory.container_settings import command_line_of
+from wavetank.manifests.inventory.placeholders import config_references
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, ContainerPort, Pod, Probe
 from wavetank.model.api.service import Service, ServicePort

@@ -15,18 +15,18 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.invariants.operations.pod_intent import long_running_pods_are_not_preempted
-from wavetank.inventory.admission import Admission
-from wavetank.inventory.container_settings import pod_spec_path
-from wavetank.inventory.placeholders import generate_pod_classes
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.container_settings import pod_spec_path
+from wavetank.manifests.inventory.placeholders import generate_pod_classes
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Apply
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 PREEMPTION = FindingType("pod-preemption", "Pods preempt running servers")
 

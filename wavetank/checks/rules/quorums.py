@@ -16,10 +16,14 @@ from wavetank.invariants.operations.object_intent import workload_pods_are_creat
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.calls import mounted_files
-from wavetank.inventory.container_settings import command_line_of, environment_of, image_name_of
-from wavetank.inventory.workloads import Workload, kind_and_key_of, workloads_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import mounted_files
+from wavetank.manifests.inventory.container_settings import (
+    command_line_of,
+    environment_of,
+    image_name_of,
+)
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, workloads_of
 from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.cluster.containers import PODS_NEEDED

@@ -22,18 +22,18 @@ from wavetank.invariants.operations.object_intent import (
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.admission import Admission
-from wavetank.inventory.creation import is_unapplied
-from wavetank.inventory.installation import as_initial_object
-from wavetank.inventory.quotas import QuotaLedger, format_quota_amount
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.creation import is_unapplied
+from wavetank.manifests.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.quotas import QuotaLedger, format_quota_amount
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     namespace_labels,
     pod_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.admission.pod_security import standard_of

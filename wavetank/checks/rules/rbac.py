@@ -15,9 +15,11 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.near_grants import find_near_grant
+from wavetank.core.support.errors import did_you_mean
 from wavetank.invariants.feasibility.problem import format_object_name
-from wavetank.inventory.calls import pod_spec_path
-from wavetank.inventory.permissions import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import pod_spec_path
+from wavetank.manifests.inventory.permissions import (
     ANY_NAME,
     LEASES,
     Need,
@@ -27,15 +29,13 @@ from wavetank.inventory.permissions import (
     policy_of,
     user_of,
 )
-from wavetank.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests.releases import releases_of
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.api.access import Binding
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.rbac import Access, namespace_of_subject, role_ref
-from wavetank.support.errors import did_you_mean
 
 MISSING_ROLE = FindingType(
     "rbac-missing-role", "Binding refers to a missing role", is_blocking=True

@@ -10,8 +10,8 @@ from attrs import evolve
 from wavetank.checks.call_graph import merge_alike
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 
 UNCHECKED_PATTERN = FindingType("pattern-not-understood", "Value is not checked against a pattern")

@@ -16,16 +16,16 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.cluster_health import workload_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.calls import pod_spec_path
-from wavetank.inventory.permissions import ANY_NAME, is_allowed, policy_of, user_of
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import pod_spec_path
+from wavetank.manifests.inventory.permissions import ANY_NAME, is_allowed, policy_of, user_of
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     pod_of,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.meta import condition, is_deleting
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.apiserver.rbac import Access

@@ -23,16 +23,16 @@ from wavetank.invariants.operations.object_intent import (
     service_request_reaches_listening_pod,
     statefulset_pod_resolves_in_dns,
 )
-from wavetank.inventory.calls import all_calls
-from wavetank.inventory.runtime_objects import grants, has_operator, sets_labels
-from wavetank.inventory.similar_names import is_typo
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import all_calls
+from wavetank.manifests.inventory.runtime_objects import grants, has_operator, sets_labels
+from wavetank.manifests.inventory.similar_names import is_typo
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches

@@ -20,28 +20,28 @@ from wavetank.checks.routine_operations import build_operations_checker
 from wavetank.checks.rules.rollouts import services_of
 from wavetank.checks.small_cluster import isolate_objects
 from wavetank.checks.timeline import summarize_run
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.record import build_trace
 from wavetank.invariants.statements import (
     Reason,
     reasons_in,
 )
-from wavetank.inventory.placeholders import next_image
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.placeholders import next_image
+from wavetank.manifests.inventory.workloads import (
     Workload,
     daemon_sets_of,
     kind_and_key_of,
     with_replicas_at_most,
     workloads_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.pod import Container, PodSpec, Probe
 from wavetank.model.api.service import Service
 from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.runs.run import Run
-from wavetank.traces.record import build_trace
-from wavetank.worlds import layer_named
 
 REQUESTS_FAIL = FindingType(
     "rollout-drops-requests", "Requests fail during a rollout", "requests fail during a rollout"

@@ -45,15 +45,15 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.demand import PodDemand
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.workloads import (
     Workload,
     daemon_sets_of,
     kind_and_key_of,
     selected_workloads,
     workloads_of,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.service import Service
 from wavetank.model.controllers.daemon_set.placing import surge
 from wavetank.model.controllers.scaling import Strategy

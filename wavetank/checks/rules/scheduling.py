@@ -38,9 +38,9 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     facts_of,
 )
-from wavetank.inventory.demand import PodDemand
-from wavetank.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.model.cluster.config import KubeConfig
 
 PLACEMENT_UNDECIDED = FindingType(

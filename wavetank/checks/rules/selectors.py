@@ -12,9 +12,14 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.ports import lists_port, service_request_experiment
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import workload_selector_matches_no_extra_pods
-from wavetank.inventory.container_settings import image_name_of
-from wavetank.inventory.workloads import Workload, kind_and_key_of, selected_workloads, workloads_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import image_name_of
+from wavetank.manifests.inventory.workloads import (
+    Workload,
+    kind_and_key_of,
+    selected_workloads,
+    workloads_of,
+)
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.selectors import LabelSelector
 

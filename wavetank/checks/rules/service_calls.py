@@ -29,11 +29,15 @@ from wavetank.checks.rules.ports import lists_port
 from wavetank.invariants.statements import (
     Reason,
 )
-from wavetank.inventory.calls import Call, all_calls, pod_spec_path, template_pod
-from wavetank.inventory.container_settings import environment_of, image_name_of, is_database
-from wavetank.inventory.similar_names import has_inner_words, is_typo, stem_of
-from wavetank.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.calls import Call, all_calls, pod_spec_path, template_pod
+from wavetank.manifests.inventory.container_settings import (
+    environment_of,
+    image_name_of,
+    is_database,
+)
+from wavetank.manifests.inventory.similar_names import has_inner_words, is_typo, stem_of
+from wavetank.manifests.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests.releases import releases_of
 from wavetank.model.api.carried import within
 from wavetank.model.api.meta import key_of

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.inventory.workloads import kind_and_key_of
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.releases import releases_of
 
 REJECTED = FindingType("upgrade-rejected", "Upgrade is rejected", is_blocking=True)

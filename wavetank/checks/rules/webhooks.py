@@ -15,9 +15,11 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, Name, fair_rounds, fixed_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.core.support.errors import did_you_mean
 from wavetank.invariants.operations.object_intent import webhook_service_has_ready_pod
-from wavetank.inventory.admission import Admission
-from wavetank.inventory.workloads import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
@@ -25,7 +27,6 @@ from wavetank.inventory.workloads import (
     pod_of,
     selected_workloads,
 )
-from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.meta import ObjectMeta, key_of, names_in_key
@@ -41,9 +42,8 @@ from wavetank.model.cluster.users import Apply, DeletePod
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.services.policy import NAME_LABEL
-from wavetank.model.world import Action
-from wavetank.support.errors import did_you_mean
 
 DEADLOCK = FindingType(
     "webhook-deadlock", "Admission webhook blocks its own pods", "a webhook keeps its own pods out"

@@ -27,22 +27,22 @@ from wavetank.checks.upgrade.plan import (
     is_in_release,
     release_of,
 )
+from wavetank.core.support.differences import Pair, differences, split_json
 from wavetank.invariants.statements import (
     Reason,
     facts_of,
 )
-from wavetank.inventory.installation import HELM_HOOK
-from wavetank.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.manifests.adapters.gateway_api import ROUTES, service_backends
 from wavetank.manifests.adapters.gateway_listeners import referent
 from wavetank.manifests.adapters.keda import SCALED_OBJECT, rivals_of
 from wavetank.manifests.adapters.translation import inputs_of
+from wavetank.manifests.inventory.installation import HELM_HOOK
+from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.model.api.claims import class_name
 from wavetank.model.api.objects import encode_object
 from wavetank.model.apiserver.admission.about import UPDATE, About
 from wavetank.model.apiserver.admission.growing_claims import may_grow
 from wavetank.model.apiserver.watch_cache import Cached
-from wavetank.support.differences import Pair, differences, split_json
 
 _FIXED_IN_STATEFUL_SET = ("selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy")
 _ORPHAN = "delete it with kubectl delete --cascade=orphan before the upgrade"

@@ -11,20 +11,20 @@ from attrs import evolve, frozen
 from wavetank.checks.small_cluster import estimate_pods, isolate_objects
 from wavetank.checks.upgrade.patches import patch_for
 from wavetank.checks.upgrade.plan import Change, Upgrade
-from wavetank.inventory.attachments import mark_if_unattached
-from wavetank.inventory.configuration import build_kube_config
-from wavetank.inventory.installation import as_initial_object, as_installed
-from wavetank.inventory.nodes import get_or_generate_nodes
-from wavetank.inventory.placeholders import (
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import mark_if_unattached
+from wavetank.manifests.inventory.configuration import build_kube_config
+from wavetank.manifests.inventory.installation import as_initial_object, as_installed
+from wavetank.manifests.inventory.nodes import get_or_generate_nodes
+from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
     PLACEHOLDER_PROVISIONER,
     find_external_dependencies,
     generate_pod_classes,
     generate_storage_classes,
 )
-from wavetank.inventory.similar_names import is_typo
-from wavetank.inventory.workloads import kind_and_key_of, with_replicas_at_most
-from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.similar_names import is_typo
+from wavetank.manifests.inventory.workloads import kind_and_key_of, with_replicas_at_most
 from wavetank.model.api.claims import DEFAULT_CLASS, class_name
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.storage import StorageClass
@@ -33,7 +33,7 @@ from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
+from wavetank.model.interface import Action
 
 MAX_WHOLE_CLUSTER = 300
 """The most pods and nodes that are simulated. Of a larger cluster, only the release is."""

@@ -11,7 +11,7 @@ from base64 import b64encode
 from typing import Any
 
 from wavetank.checks.upgrade.plan import Entry
-from wavetank.inventory.installation import (
+from wavetank.manifests.inventory.installation import (
     BLANK_SECRET_VALUE,
     JOB_UID_LABELS,
     SCHEDULING_GATES,

@@ -16,19 +16,19 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.plurals import format_count
-from wavetank.inventory.installation import HELM_HOOK, is_initial_object
-from wavetank.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
+from wavetank.manifests.inventory.installation import HELM_HOOK, is_initial_object
+from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import PREREQUISITE_KINDS, in_canonical_order
 from wavetank.manifests.resource import Resource
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.objects import encode_object
-from wavetank.support.errors import BadInput, did_you_mean
 
 TOOLS = {
     "helm": "helm upgrade",

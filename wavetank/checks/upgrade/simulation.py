@@ -20,23 +20,23 @@ from wavetank.checks.upgrade.advice import explain_rejection, explain_removal, r
 from wavetank.checks.upgrade.cluster import UpgradeCluster, build_cluster
 from wavetank.checks.upgrade.plan import Change, Upgrade, entries_of, plan_between
 from wavetank.checks.upgrade.releases import narrowed
-from wavetank.extensions import invariant_named
+from wavetank.core.extensions import invariant_named
+from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.statements import (
     Reason,
     facts_of,
     reasons_in,
 )
-from wavetank.inventory.generated_secrets import generated_secrets
-from wavetank.inventory.workloads import pod_of, workloads_of
+from wavetank.manifests.inventory.generated_secrets import generated_secrets
+from wavetank.manifests.inventory.workloads import pod_of, workloads_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.work import CatchUp
+from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.world import Action
-from wavetank.runs.run import Run
-from wavetank.support.errors import BadInput
-from wavetank.traces.record import build_trace
-from wavetank.worlds import OPERATIONS_WORLD, layer_named
 
 MAX_WARM_UP_ROUNDS = 20
 """The number of fair rounds after which an old cluster that has not converged is used as it is."""

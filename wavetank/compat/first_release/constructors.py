@@ -15,11 +15,11 @@ from typing import Any, get_args, get_origin
 
 import attrs
 
-from wavetank.compat.imports import warn_deprecated
+from wavetank.core.support.deprecation import warn_deprecated
+from wavetank.core.traces.first_release.objects import OLD_DEFAULTS, OLD_SHAPES, OldShape
 from wavetank.model import faults
 from wavetank.model.api.service import Endpoint
-from wavetank.model.world import Rule
-from wavetank.traces.first_release.objects import OLD_DEFAULTS, OLD_SHAPES, OldShape
+from wavetank.model.interface import Rule
 
 _ENDPOINT_FIELDS: dict[str, tuple[str, Callable[[Any], Any]]] = {
     "address": ("addresses", lambda endpoint: next(iter(endpoint.addresses), "")),

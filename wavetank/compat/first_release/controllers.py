@@ -17,7 +17,7 @@ from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client import asks
 from wavetank.model.client import controller as present
 from wavetank.model.client.view import View
-from wavetank.model.world import Observation
+from wavetank.model.interface import Observation
 
 REPLACEMENTS = {"": "wavetank.own"}
 

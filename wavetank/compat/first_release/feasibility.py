@@ -8,12 +8,12 @@ from wavetank.cli import build_parser
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PlacementProblem
 from wavetank.invariants.feasibility.solve import first_fit
-from wavetank.inventory.demand import PodDemand
+from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.manifests.read import Manifests
 from wavetank.model.api.node import Node
 
 REPLACEMENTS = {
-    "": "wavetank.inventory",
+    "": "wavetank.manifests.inventory",
     "Assignment": "Feasible.assignment",
     "objections": "wavetank.invariants.feasibility.placement_checker.PlacementChecker",
     "place_greedily": "wavetank.invariants.feasibility.solve.first_fit",

@@ -14,7 +14,7 @@ from wavetank.model.client.flags import FLAGS
 from wavetank.model.client.view import View
 
 REPLACEMENTS = {
-    "LAYERS": "wavetank.worlds.world_names",
+    "LAYERS": "wavetank.core.models.world_names",
     "GRACE_SECONDS": 'View.flag("node-monitor-grace-period")',
     "plural": "wavetank.model.api.kinds.kind_named",
     "pods_of": "View.managed_by",

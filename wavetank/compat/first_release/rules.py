@@ -7,8 +7,8 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.model.interface import Action, Row, Rule
 from wavetank.model.raft.group.rules import RULES
-from wavetank.model.world import Action, Row, Rule
 
 REPLACEMENTS = {
     "": "wavetank.model.raft.group.rules.RULES",

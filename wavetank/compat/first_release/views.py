@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Any
 
-from wavetank.model.world import Action
-from wavetank.views import scene_of
+from wavetank.model.interface import Action
+from wavetank.report.model_views import scene_of
 
-REPLACEMENTS = {"": "wavetank.views.scene_of"}
+REPLACEMENTS = {"": "wavetank.report.model_views.scene_of"}
 
 Lines = tuple[tuple[str, str], ...]
 """The label and text of each fact about a component."""

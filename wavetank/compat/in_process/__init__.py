@@ -4,4 +4,4 @@ wavetank itself now starts each operator in a sandboxed process: see ``operators
 modules serve programs that assemble a run from the released event loop, sockets and patches.
 """
 
-REPLACEMENTS = {"": "wavetank.operators.runner:run_operator"}
+REPLACEMENTS = {"": "wavetank.programs.operators.runner:run_operator"}

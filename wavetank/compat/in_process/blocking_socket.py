@@ -11,9 +11,9 @@ from io import BufferedReader, RawIOBase
 from typing import Any
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
-from wavetank.operators.timer_queue import TimerQueue
-from wavetank.operators.transport import ServerConnection
-from wavetank.serve.handler import IncomingRequest
+from wavetank.programs.operators.timer_queue import TimerQueue
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.serve.handler import IncomingRequest
 
 
 class OperatorKilled(BaseException):

@@ -26,10 +26,10 @@ from unittest.mock import patch
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.compat.in_process.event_loop import HOST, PORT
-from wavetank.model.worlds.served import BEGINS
-from wavetank.operators.timer_queue import TimerQueue
-from wavetank.serve.cluster import build_kubeconfig
-from wavetank.support.errors import BadInput
+from wavetank.core.support.errors import BadInput
+from wavetank.model.assembled.served import BEGINS
+from wavetank.programs.operators.timer_queue import TimerQueue
+from wavetank.programs.serve.cluster import build_kubeconfig
 
 
 class _WarningCapture(logging.Handler):

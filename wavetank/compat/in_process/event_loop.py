@@ -18,7 +18,7 @@ from selectors import SelectorKey, SelectSelector
 from typing import Any
 
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
-from wavetank.operators.timer_queue import TimerQueue
+from wavetank.programs.operators.timer_queue import TimerQueue
 
 HOST, PORT = "127.0.0.1", 6443
 """The cluster's address. No real socket listens on it: the loop intercepts connections."""

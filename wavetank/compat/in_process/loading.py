@@ -15,11 +15,11 @@ from collections.abc import Coroutine
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from wavetank.extensions.validation import error_location
-from wavetank.support.errors import BadInput
+from wavetank.core.extensions.validation import error_location
+from wavetank.core.support.errors import BadInput
 
 if TYPE_CHECKING:
-    from wavetank.operators.program import OperatorProgram
+    from wavetank.programs.operators.program import OperatorProgram
 
 
 def start_operator(program: OperatorProgram) -> Coroutine[Any, Any, Any]:

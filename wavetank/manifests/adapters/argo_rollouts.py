@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.core.support.errors import did_you_mean
 from wavetank.manifests.adapters import SURGE_PODS, Adapted, Inputs, Replace, adapter
 from wavetank.manifests.adapters.argo_strategy import (
     BLUE_GREEN,
@@ -21,7 +22,6 @@ from wavetank.manifests.adapters.argo_strategy import (
     invalid,
 )
 from wavetank.manifests.resource import Problem, Resource
-from wavetank.support.errors import did_you_mean
 
 MISSING = "argo-rollout-reference-missing"
 ANALYSIS = "AnalysisTemplate.argoproj.io"

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.core.support.errors import did_you_mean
 from wavetank.manifests.adapters import Adapted, Inputs, adapter
 from wavetank.manifests.adapters.gateway_listeners import (
     GATEWAY,
@@ -29,7 +30,6 @@ from wavetank.model.services.gateway import (
     is_permitted,
     why_not_accepted,
 )
-from wavetank.support.errors import did_you_mean
 
 NOT_ACCEPTED, NO_BACKEND = "route-not-accepted", "route-backend-missing"
 NO_GRANT, NO_CERTIFICATE = "reference-grant-missing", "gateway-certificate-missing"

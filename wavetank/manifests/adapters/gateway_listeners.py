@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
+from wavetank.core.support.errors import did_you_mean
 from wavetank.manifests.adapters import Inputs
 from wavetank.manifests.resource import Problem, Resource
 from wavetank.model.api.codec import Undecodable, decode
@@ -19,7 +20,6 @@ from wavetank.model.services.gateway import (
     admits_namespace,
     listeners_conflict,
 )
-from wavetank.support.errors import did_you_mean
 
 BAD_LISTENER = "gateway-listener-invalid"
 GATEWAY, LISTENER_SET = f"Gateway.{GROUP}", f"ListenerSet.{GROUP}"

@@ -7,14 +7,14 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.extensions.validation import error_location
+from wavetank.core.extensions.validation import error_location
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.adapters import Adapter, Inputs, Replace, adapter_for
 from wavetank.manifests.documents import relocate
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import Manifests, read_built_in
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.model.api.objects import encode_object
-from wavetank.support.errors import BadInput
 
 _Key = tuple[str, str, str]
 _Entry = tuple[Any, SourceLocation]

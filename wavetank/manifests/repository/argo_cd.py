@@ -10,6 +10,7 @@ from fnmatch import fnmatchcase
 from functools import partial
 from typing import Any
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import SUFFIXES
 from wavetank.manifests.located_yaml import SourceLocation
@@ -21,7 +22,6 @@ from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.sources import KnownObjects, checkout_of, directory_in
 from wavetank.manifests.repository.workspace import Draft, expand_braces, matches_glob, merge_values
 from wavetank.manifests.unread import Obstacle
-from wavetank.support.errors import BadInput
 
 IN_CLUSTER = {"name": "in-cluster", "server": "https://kubernetes.default.svc"}
 

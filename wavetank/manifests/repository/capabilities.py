@@ -11,8 +11,8 @@ import re
 import zlib
 from contextlib import suppress
 
+from wavetank.core.support.input_files import MAX_FILE_BYTES
 from wavetank.model.api.rows import KINDS
-from wavetank.support.input_files import MAX_FILE_BYTES
 
 SERVED_KINDS = ",".join(sorted(f"{row.api_version}/{row.kind}" for row in KINDS.values()))
 """The value for ``--api-versions``."""

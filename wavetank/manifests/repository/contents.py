@@ -9,6 +9,8 @@ from functools import cached_property
 
 from attrs import evolve, field, frozen
 
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import ENCRYPTED, Document, digest_of, string_of
 from wavetank.manifests.file_tree import SUFFIXES
@@ -17,8 +19,6 @@ from wavetank.manifests.located_yaml import Defect, Located, ReaderWarning, Sour
 from wavetank.manifests.read import Manifests, read_documents
 from wavetank.manifests.repository.setup_steps import INSTRUCTIONS
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.support.errors import BadInput
-from wavetank.support.namespaces import current_namespace
 
 PLACEHOLDER = re.compile(
     r"\$[{(]?[A-Za-z_]|\{\{|#\{|<[\w #:/.-]+>|__[A-Z]\w*__|%\w+%|ENC\[|[.-]invalid\b"

@@ -11,6 +11,8 @@ from pathlib import Path
 
 from attrs import evolve, frozen
 
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import SUFFIXES, FileTree
 from wavetank.manifests.files import read_texts
@@ -43,8 +45,6 @@ from wavetank.manifests.repository.substitution import substitute_known
 from wavetank.manifests.repository.unopened import empty_submodules, packaged_chart_name
 from wavetank.manifests.repository.workspace import Draft, Workspace
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.support.bundled_files import resolve_bundled
-from wavetank.support.errors import BadInput
 
 DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
 _UNAPPLIED = re.compile(

@@ -17,6 +17,8 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import Located, SourceLocation
 from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
@@ -25,8 +27,6 @@ from wavetank.manifests.repository.plain_files import parse_text
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
 from wavetank.model.api.schema.tables import RELEASE
-from wavetank.support.errors import BadInput
-from wavetank.support.namespaces import current_namespace
 
 KUBE_VERSION = f"{RELEASE}.0"
 MAX_NESTING = 10

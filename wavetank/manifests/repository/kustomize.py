@@ -17,6 +17,7 @@ from typing import Any
 import yaml
 from attrs import evolve
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, split_documents
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.helm import as_file, chart_files, has_remote_schema
@@ -25,7 +26,6 @@ from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.substitution import substitute_known
 from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
 from wavetank.manifests.unread import Obstacle
-from wavetank.support.errors import BadInput
 
 FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 

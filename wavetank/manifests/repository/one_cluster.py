@@ -7,13 +7,13 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_warnings import report_warning
 from wavetank.manifests.documents import Document
 from wavetank.manifests.read import ErrorFilter, Manifests, read_manifests
 from wavetank.manifests.repository.discovery import DEPLOYS, read_repository
 from wavetank.manifests.repository.kustomize import FILE_NAMES
 from wavetank.manifests.unread import Obstacle
-from wavetank.support.errors import BadInput
-from wavetank.support.input_warnings import report_warning
 
 MAX_DEFINITION_BYTES = 1 << 20
 """A directory with a larger file is taken for a cluster dump, which needs no rendering."""

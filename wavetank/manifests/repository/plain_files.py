@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from wavetank.core.support.errors import BadInput
 from wavetank.invariants.statements import state
 from wavetank.manifests.documents import Document, split_documents
 from wavetank.manifests.kind_lookup import GROUPS_WITHOUT_DOT, is_misspelt_kind
@@ -16,7 +17,6 @@ from wavetank.manifests.repository.contents import RENDER_FIX, Release
 from wavetank.manifests.repository.substitution import substitute_known
 from wavetank.manifests.repository.workspace import Workspace
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.support.errors import BadInput
 
 MAX_SYNTAX_ERRORS = 20
 """The rest of a file is not parsed after this many."""

@@ -15,9 +15,9 @@ from typing import Any, TypeVar
 
 from attrs import field, frozen
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.unread import Obstacle
-from wavetank.support.errors import BadInput
 
 TOOL_SECONDS = 300
 MAX_REASON = 300

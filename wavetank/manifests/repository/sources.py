@@ -10,12 +10,12 @@ from pathlib import Path
 
 from attrs import define, field
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import ENCRYPTED, Document
 from wavetank.manifests.repository.plain_files import read_file
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.workspace import Draft, Workspace, git_root
 from wavetank.manifests.unread import Unread
-from wavetank.support.errors import BadInput
 
 
 class NotYetKnown(Exception):

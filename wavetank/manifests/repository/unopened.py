@@ -10,8 +10,8 @@ import zlib
 from collections.abc import Iterator
 from contextlib import suppress
 
+from wavetank.core.support.errors import BadInput
 from wavetank.manifests.repository.workspace import Workspace, git_root
-from wavetank.support.errors import BadInput
 
 
 def packaged_chart_name(content: bytes) -> str:

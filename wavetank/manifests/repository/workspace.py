@@ -12,14 +12,14 @@ from typing import Any
 
 from attrs import define, evolve, field
 
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_files import decode_text
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import Located, ReaderWarning, SourceLocation, parse_documents
 from wavetank.manifests.repository.contents import Release
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.support.errors import BadInput
-from wavetank.support.input_files import decode_text
 
 
 @define

@@ -1,7 +1,7 @@
 """U114086: The API server accepts an ephemeral container for a static pod."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114086",

@@ -1,7 +1,7 @@
 """U114869: The API server crashes on a number whose schema has a multipleOf of 0."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114869",

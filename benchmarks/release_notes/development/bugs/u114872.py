@@ -1,7 +1,7 @@
 """U114872: A candidate waits for its own lease duration instead of the holder's."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114872",

@@ -1,7 +1,7 @@
 """U115447: An Ingress cannot name the same class in its annotation and in its spec."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U115447",

@@ -1,7 +1,7 @@
 """U115907: Of two pods with the same IP address, only one gets an endpoint."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U115907",

@@ -1,7 +1,7 @@
 """U116167: The pod garbage collector deletes older finished pods before evicted ones."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116167",

@@ -1,7 +1,7 @@
 """U117073: A DaemonSet does not replace a pod in the phase Succeeded."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117073",

@@ -1,7 +1,7 @@
 """U130260: Balanced allocation draws pods without requests to the most evenly used node."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130260",

@@ -1,7 +1,7 @@
 """U135392: The affinity, spread and volume limit hints ignore the removal of a nominated pod."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U135392",

@@ -4,7 +4,7 @@ import json
 
 from attrs import evolve
 
-from tests.defects.upstream.batch_support import Run, manifest, pod_spec
+from tests.core.defects.upstream.batch_support import Run, manifest, pod_spec
 from wavetank.model.api.objects import decode_object
 from wavetank.model.api.selectors import Taint
 from wavetank.model.api.wire import thaw

@@ -1,7 +1,7 @@
 """Pod creation keeps failing."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster, workload
-from tests.defects.upstream.batch_support import quota
+from tests.core.defects.upstream.batch_support import quota
 
 
 def harm() -> str | None:

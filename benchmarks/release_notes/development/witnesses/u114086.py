@@ -1,7 +1,7 @@
 """A client adds an ephemeral container to a mirror pod."""
 
 from benchmarks.release_notes.development.witnesses.support import CORE, Cluster, container
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 
 
 def harm() -> str | None:

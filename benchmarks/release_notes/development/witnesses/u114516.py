@@ -1,7 +1,7 @@
 """A Job's pods keep failing."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster
-from tests.defects.upstream.batch_support import job
+from tests.core.defects.upstream.batch_support import job
 
 
 def harm() -> str | None:

@@ -1,7 +1,7 @@
 """An ExternalName Service has a selector."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster
-from tests.defects.upstream.batch_support import service
+from tests.core.defects.upstream.batch_support import service
 
 
 def harm() -> str | None:

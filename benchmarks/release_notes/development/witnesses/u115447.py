@@ -1,7 +1,7 @@
 """An HTTP client creates an Ingress with both forms of its class."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster
-from tests.defects.upstream.batch_support import manifest
+from tests.core.defects.upstream.batch_support import manifest
 
 
 def harm() -> str | None:

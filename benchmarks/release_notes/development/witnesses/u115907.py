@@ -1,7 +1,7 @@
 """Two pods of a Service report the same IP address."""
 
 from benchmarks.release_notes.development.witnesses.support import CORE, Cluster
-from tests.defects.upstream.batch_support import pod, service
+from tests.core.defects.upstream.batch_support import pod, service
 
 
 def harm() -> str | None:

@@ -1,7 +1,7 @@
 """The terminated pods exceed the threshold, and a newer one was evicted."""
 
 from benchmarks.release_notes.development.witnesses.support import CORE, Cluster
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.frozen_map import FrozenMap
 
 

@@ -1,7 +1,7 @@
 """A pod is recreated while its binding is in flight."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.apiserver.requests import Bind, Delete
 
 

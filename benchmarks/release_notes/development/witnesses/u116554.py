@@ -1,7 +1,7 @@
 """An HTTP client evicts an unready pod, or evicts in a dry run."""
 
 from benchmarks.release_notes.development.witnesses.support import CORE, Cluster
-from tests.defects.upstream.batch_support import manifest, pod
+from tests.core.defects.upstream.batch_support import manifest, pod
 
 
 def harm() -> str | None:

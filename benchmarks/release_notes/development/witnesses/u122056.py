@@ -1,7 +1,7 @@
 """A budget has a foreign condition, and its counts change."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster
-from tests.defects.upstream.batch_support import budget, pod
+from tests.core.defects.upstream.batch_support import budget, pod
 
 
 def harm() -> str | None:

@@ -1,7 +1,7 @@
 """A sidecar exits in a pod with the restart policy Never or OnFailure."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster, sidecar
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 

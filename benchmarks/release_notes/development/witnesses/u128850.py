@@ -1,7 +1,7 @@
 """A Service's targetPort names a port of a sidecar."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster, sidecar
-from tests.defects.upstream.batch_support import pod, service
+from tests.core.defects.upstream.batch_support import pod, service
 
 
 def harm() -> str | None:

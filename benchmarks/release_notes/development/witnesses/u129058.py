@@ -1,7 +1,7 @@
 """A nominated pod is deleted, or nominated for another node."""
 
 from benchmarks.release_notes.development.witnesses.support import requesting, with_nominated_pod
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.work import CatchUp

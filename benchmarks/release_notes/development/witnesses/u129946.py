@@ -1,7 +1,7 @@
 """A container has a postStart hook with the sleep action."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster, container
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 
 
 def harm() -> str | None:

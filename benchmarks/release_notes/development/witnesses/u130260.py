@@ -1,7 +1,7 @@
 """A best-effort pod is scheduled on unevenly used nodes."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster, requesting
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 
 
 def harm() -> str | None:

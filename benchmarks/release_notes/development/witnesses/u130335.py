@@ -6,7 +6,7 @@ from benchmarks.release_notes.development.witnesses.support import (
     claim,
     storage_class,
 )
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.work import Restart

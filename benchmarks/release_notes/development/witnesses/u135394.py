@@ -1,7 +1,7 @@
 """A pending pod loses the label that an anti-affinity term matches."""
 
 from benchmarks.release_notes.development.witnesses.support import CORE, Cluster, away_from
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 
 
 def harm() -> str | None:

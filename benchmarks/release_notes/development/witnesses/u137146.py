@@ -1,7 +1,7 @@
 """The kubelet restarts, and then all containers beside a sidecar with a startup probe exit."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster, sidecar
-from tests.defects.upstream.batch_support import pod
+from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.work import Restart
 from wavetank.model.frozen_map import FrozenMap

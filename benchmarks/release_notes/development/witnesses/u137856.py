@@ -1,7 +1,7 @@
 """An HTTP client updates such an autoscaler through autoscaling/v1."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster
-from tests.defects.upstream.batch_support import manifest
+from tests.core.defects.upstream.batch_support import manifest
 
 
 def harm() -> str | None:

@@ -3,16 +3,16 @@
 from attrs import evolve
 
 from tests.invariants.kube.apiserver.test_updates import POD, STEP, event
-from wavetank.defects.kube.j8_webhook_guards_itself import WEBHOOK_CONFIGURATION, WEBHOOK_NAME
+from wavetank.core.defects.kube.j8_webhook_guards_itself import WEBHOOK_CONFIGURATION, WEBHOOK_NAME
 from wavetank.invariants.kube.apiserver.admission_webhooks import (
     webhook_denial_prevents_creation as check,
 )
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Create
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import KUBE
 
 
 def with_webhook(says: str) -> ControlPlane:

@@ -13,10 +13,10 @@ from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.worlds.kube import KUBE
 
 TICK = PassTime(10)
 

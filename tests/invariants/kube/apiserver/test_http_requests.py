@@ -4,14 +4,14 @@ from random import Random
 
 import pytest
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariants_for
-from wavetank.generation.api.probes import field_probes, packed
-from wavetank.generation.api.sessions import SUBJECT, session_names
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.model.worlds.kube import KUBE
-from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario, shipped_seeds
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.generation.api.probes import field_probes, packed
+from wavetank.search.generation.api.sessions import SUBJECT, session_names
+from wavetank.search.scenarios.search import ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds
 
 REJECTS = "apiserver_rejects_exactly_invalid_requests"
 STORES = "write_stores_requested_fields_and_defaults"

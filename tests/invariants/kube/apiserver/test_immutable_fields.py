@@ -16,7 +16,7 @@ from tests.invariants.kube.controllers.planted_faults import (
     cluster,
     edit,
 )
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.source_edit import SourceEdit
 from wavetank.invariants.kube.apiserver.deletion import (
     deletion_timestamp_never_cleared_or_postponed,
 )

@@ -5,8 +5,12 @@ from functools import cache
 import pytest
 from attrs import evolve
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run, state_digests
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.pod import Container, Pod, PodSpec
@@ -15,6 +19,9 @@ from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.wire import freeze
+from wavetank.model.assembled.full import FULL
+from wavetank.model.assembled.full_state import FullConfig
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
@@ -22,13 +29,6 @@ from wavetank.model.cluster.suspension import SuspendHandler
 from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import Send
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.full import FULL
-from wavetank.model.worlds.full_world import FullConfig
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run, state_digests
-from wavetank.traces.record import build_trace
-from wavetank.traces.trace_file import dump_trace, load_trace
-from wavetank.variants.restrictions import Restrictions
 
 WEB = FrozenMap({"app": "web"})
 BASE = KubeConfig(nodes=(), objects=(), faults=FrozenMap({"suspend handler": 5}), wishes=9)

@@ -6,20 +6,20 @@ import pytest
 from attrs import evolve
 
 from tests.invariants.kube.test_convergence import PLANE
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.reference.apiserver.watch_cache import watch_cache_matches_etcd_history
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.api_server import follow, start_api_server
 from wavetank.model.apiserver.requests import Get, List, Response
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.client.view import View
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Transition
 from wavetank.model.sorts import ProcessName
-from wavetank.model.world import Transition
-from wavetank.model.worlds.kube import KUBE
 
 POD = PLANE.objects("Pod")[0]
 KEY = store_key("Pod", key_of(POD))

@@ -3,8 +3,9 @@
 import pytest
 from attrs import evolve
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.resizes import reserved_spec
 from wavetank.model.api.meta import ObjectMeta, Unread
@@ -13,6 +14,7 @@ from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.pod_sizes import allocated_spec, counted_spec
 from wavetank.model.api.quota import LimitRange
 from wavetank.model.api.wire import freeze
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
@@ -20,8 +22,6 @@ from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.users import Apply
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
 
 SMALL = ResourceRequirements(FrozenMap({"cpu": 100}))
 SPEC = PodSpec(

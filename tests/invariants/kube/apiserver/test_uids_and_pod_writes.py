@@ -8,17 +8,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.invariants.kube.test_convergence import PLANE
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.apiserver.uids import UidSet
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Delete
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
-from wavetank.model.world import Observation, Transition
-from wavetank.model.worlds.kube import KUBE
+from wavetank.model.interface import Observation, Transition
 
 POD = PLANE.objects("Pod")[0]
 OTHER = PLANE.objects("Pod")[1]

@@ -8,12 +8,12 @@ from wavetank.invariants.reference.apiserver.watches import watch_delivers_each_
 from wavetank.invariants.reference.controllers.informers import (
     informer_relist_is_never_older_than_cache,
 )
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import BreakWatch
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.work import CatchUp, Receive, Relist
-from wavetank.model.worlds.kube import KUBE
 
 PODS = "scheduler/Pod"
 

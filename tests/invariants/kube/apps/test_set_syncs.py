@@ -2,14 +2,14 @@
 
 import pytest
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named, invariants_for
-from wavetank.generation.clusters import build_cluster
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.kube import KUBE, STOCK, kube_layer
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET, STATEFUL_SET_1_20
-from wavetank.model.worlds.kube import KUBE, STOCK, kube_layer
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.scenarios.player import Player
 
 STATEFUL, DAEMON = {"subject": "stateful_set"}, {"subject": "daemon_set"}
 CLAIMS = {"subject": "stateful_set_claims", "web.whenScaled": "Delete"}

@@ -63,6 +63,8 @@ from wavetank.model.api.workloads import (
     ReplicaSet,
     ReplicaSetSpec,
 )
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.controllers import deployment, replica_set
@@ -70,8 +72,6 @@ from wavetank.model.controllers.daemon_set import placing
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
 from wavetank.model.controllers.stateful_set import controller as sets
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
 
 WEB = FrozenMap({"app": "web"})
 SELECTOR = LabelSelector(WEB)

@@ -3,13 +3,13 @@
 import pytest
 
 from tests.invariants.kube.controllers.planted_faults import edit
-from wavetank.defects.source_edit import apply_edits
-from wavetank.extensions import invariant_named
-from wavetank.generation.clusters import build_cluster
+from wavetank.core.defects.source_edit import apply_edits
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.scenarios.player import Player
 
 RUNNING = "hold finish_container; settle"
 FAILS = f"{RUNNING}; container_crashes; settle"

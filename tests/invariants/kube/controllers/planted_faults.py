@@ -2,15 +2,15 @@
 
 from attrs import evolve
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
 
 WEB = web_deployment(1)
 SERVICE = KubeConfig().objects[1]

@@ -3,14 +3,14 @@
 import pytest
 
 from tests.invariants.kube.controllers.planted_faults import STATEFUL_SET, WEB, cluster
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named
-from wavetank.generation.clusters import Cluster
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.search.generation.clusters import Cluster
+from wavetank.search.scenarios.player import Player
 
 REQUEUED = "requeued the key without a rate limit"
 NO_RATE_LIMIT = ("client.asks", "try_again", ", is_rate_limited=True", "")

@@ -72,6 +72,8 @@ from wavetank.model.api.storage import (
 from wavetank.model.api.workloads import DeploymentStatus, ReplicaSet
 from wavetank.model.apiserver.ranges import ADDRESSES, RangeAllocation
 from wavetank.model.apiserver.requests import Create, Delete, Update
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, batch_job, example_node
 from wavetank.model.controllers.expectations import Expectations
 from wavetank.model.controllers.job.pods import new_pod as new_worker
@@ -80,8 +82,6 @@ from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES
 from wavetank.model.sorts import ProcessName
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
 
 
 @pytest.mark.parametrize(

@@ -9,12 +9,12 @@ from wavetank.invariants.reference.controllers.informers import (
     informer_notifies_handlers_once_per_change,
 )
 from wavetank.model.api.meta import key_of
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.failures import BreakWatch
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.cluster.work import CatchUp, Receive, Relist
-from wavetank.model.world import Action, Transition
-from wavetank.model.worlds.kube import KUBE
+from wavetank.model.interface import Action, Transition
 
 POD = key_of(BEFORE.objects("Pod")[0])
 """The first of the pods."""

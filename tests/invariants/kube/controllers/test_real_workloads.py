@@ -6,16 +6,16 @@ from types import SimpleNamespace
 import pytest
 from attrs import evolve
 
-from wavetank.defects.bank import put_back
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
-from wavetank.extensions import invariant_named
-from wavetank.generation.clusters import build_cluster
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.stale_reads import Write, versions_replaced_during_syncs
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.scenarios.player import Player
 
 TWO_PODS = {"subject": "job", "work.parallelism": 2, "work.completions": 3}
 ORDERED = {"subject": "stateful_set", "web.replicas": 2}

@@ -14,12 +14,14 @@ from tests.invariants.kube.controllers.planted_faults import (
     play,
     with_spec,
 )
-from wavetank.defects.source_edit import apply_edits
-from wavetank.extensions import invariant_named
+from wavetank.core.defects.source_edit import apply_edits
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.assembled.kube import KUBE, STOCK, kube_layer
 from wavetank.model.client.controller import controller
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import batch_job
@@ -28,8 +30,6 @@ from wavetank.model.cluster.failures import BreakWatch, RefuseWrite
 from wavetank.model.cluster.users import DeletePod
 from wavetank.model.cluster.work import CatchUp, Reconcile
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import KUBE, STOCK, kube_layer
-from wavetank.runs.run import Run
 
 ON_EVENT = "controller_enqueues_event_that_needs_reconcile"
 IN_TIME = "controller_requeues_time_based_work"

@@ -14,19 +14,19 @@ from tests.invariants.kube.controllers.planted_faults import (
     edit,
     play,
 )
-from wavetank.defects.source_edit import apply_edits
+from wavetank.core.defects.source_edit import apply_edits
 from wavetank.invariants.kube.controllers.rejected_writes import predictable_rejections
 from wavetank.invariants.kube.oracle.names import is_built_in
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Response, Update
+from wavetank.model.assembled.kube import ON_REQUEST, STOCK
+from wavetank.model.assembled.served_cluster import ONLY_FOR_CLIENTS
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.users import DeletePod, Scale
 from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.kube import ON_REQUEST, STOCK
-from wavetank.model.worlds.served_cluster import ONLY_FOR_CLIENTS
 
 TWICE = "controller_creates_no_duplicate_dependents"
 FUTILE = "controller_does_not_repeat_doomed_request"

@@ -7,14 +7,18 @@ from typing import Any
 
 import pytest
 
-from wavetank.defects.bank import put_back
-from wavetank.defects.defect import Defect, Replacement
-from wavetank.extensions import invariants_for
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.kubelet import VARIANTS
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassUntilDue
 from wavetank.model.cluster.users import Apply, DeletePod
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action
 from wavetank.model.kubelet import (
     containers,
     hooks,
@@ -27,10 +31,6 @@ from wavetank.model.kubelet import (
     stopping,
 )
 from wavetank.model.machines.commands import KillPod
-from wavetank.model.world import Action
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.variants.kubelet import VARIANTS
 
 WISHES: dict[str, dict[int, Action]] = {
     "container_lifecycle": {14: DeletePod("default/web"), 15: DeletePod("default/leak")},

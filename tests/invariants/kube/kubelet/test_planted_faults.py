@@ -2,13 +2,13 @@
 
 import pytest
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named
-from wavetank.generation.clusters import build_cluster
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.scenarios.player import Player
 
 POD = {"subject": "pod_lifecycle"}
 CROWDED = {"subject": "kubelet_admission", "b.cpu": "600m", "a.cpu": "600m"}

@@ -7,7 +7,7 @@ from attrs import evolve
 from tests.invariants.kube.storage.test_attachments import PLANE
 from tests.invariants.kube.test_convergence import with_object
 from tests.model.controllers.test_volumes import pod
-from wavetank.defects.kube.h14_mixed_configuration import DEFECT, web_config_map
+from wavetank.core.defects.kube.h14_mixed_configuration import DEFECT, web_config_map
 from wavetank.invariants.kube.kubelet.pod_dependencies import (
     mounted_config_eventually_updates,
     replicas_see_same_config_version,

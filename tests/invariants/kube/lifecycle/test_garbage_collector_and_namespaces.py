@@ -45,6 +45,7 @@ from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Delete, Update
 from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached, fill
+from wavetank.model.assembled.served import served_layer
 from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
@@ -57,7 +58,6 @@ from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL
 from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.worlds.served import served_layer
 
 TICK = PassTime(10)
 EMPTY = served_layer().start(KubeConfig(objects=()))

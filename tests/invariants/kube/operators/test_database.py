@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from wavetank.defects.bank import defect_named
+from wavetank.core.defects.bank import defect_named
 from wavetank.invariants.kube.operators.database import (
     DATABASE_OPERATOR,
     database_operator_pvcs_converge,
@@ -21,6 +21,8 @@ from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Delete, Update
 from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
@@ -30,9 +32,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.controllers.databases import DATABASE, database
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.world import Action
-from wavetank.model.worlds.fair_round import fair_round
-from wavetank.model.worlds.kube import KUBE
+from wavetank.model.interface import Action
 
 OPERATOR = DATABASE_OPERATOR
 OURS = f"{DATABASE} default/db"

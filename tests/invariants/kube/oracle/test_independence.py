@@ -4,9 +4,9 @@ from importlib import import_module
 
 import pytest
 
-from wavetank.extensions import invariants_for
-from wavetank.support.discovery import invariant_modules, subcomponent_of
-from wavetank.worlds import layer_named
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.support.discovery import invariant_modules, subcomponent_of
 
 PACKAGES = ("wavetank.invariants.kube", "wavetank.invariants.feasibility")
 MODULES = [module for package in PACKAGES for module in invariant_modules(package)[1:]]
@@ -37,6 +37,7 @@ READS_A_FIELD = {
     "recent",
     "store_key",
     "store_prefix",
+    "stored_name",
     "struct",
     "struct_of",
     "target_of",

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from tests.checks.whatif.dumps import decoded, thing
 from tests.invariants.kube.apiserver.test_admission import with_webhook
 from tests.invariants.kube.apiserver.test_updates import POD, STEP, event
-from tests.whatif.dumps import decoded, thing
 from wavetank.invariants.kube.policy.resource_quotas import (
     quota_usage_never_raised_above_hard_limit,
 )

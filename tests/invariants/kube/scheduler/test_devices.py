@@ -2,20 +2,20 @@
 
 import pytest
 
-from wavetank.generation.clusters import build_cluster
-from wavetank.generation.subjects import all_subjects
+from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.kube.scheduler import device_allocation as devices
 from wavetank.model.api.kinds import owner_of, store_key_of
 from wavetank.model.api.meta import Unread, key_of
 from wavetank.model.api.wire import freeze
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.evolve import evolve
-from wavetank.model.worlds.kube import KUBE
-from wavetank.runs.run import Run
-from wavetank.scenarios.player import Player
-from wavetank.scenarios.seed_corpus import real_seeds, shipped_seeds
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.generation.subjects import all_subjects
+from wavetank.search.scenarios.player import Player
+from wavetank.search.scenarios.seed_corpus import real_seeds, shipped_seeds
 
 RECIPE = {"subject": "device_allocation", "nodes.zones": "ab"}
 CONFIG = build_cluster(RECIPE | {"p1.claims": "shared", "p2.claims": "other"}).config

@@ -4,12 +4,12 @@ from random import Random
 
 import pytest
 
-from wavetank.defects.source_edit import SourceEdit, apply_edits
-from wavetank.extensions import invariant_named
+from wavetank.core.defects.source_edit import SourceEdit, apply_edits
+from wavetank.core.extensions import invariant_named
 from wavetank.invariants.checker import Checker
-from wavetank.model.worlds.kube import KUBE
-from wavetank.scenarios.search import ScenarioSearch
-from wavetank.scenarios.seed_corpus import Scenario
+from wavetank.model.assembled.kube import KUBE
+from wavetank.search.scenarios.search import ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario
 
 TWO_LARGE_PODS = {"subject": "node_capacity", "p1.cpu": "2", "p2.cpu": "2"}
 PREEMPTOR = {"subject": "preemption", "p1.start": "n1", "p2.priority": "high", "p2.start": "later"}

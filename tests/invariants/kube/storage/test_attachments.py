@@ -17,13 +17,13 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import Node
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec, VolumeStatus
 from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.scheduler import volumes
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Uid
-from wavetank.model.worlds.kube import KUBE
 
 PLANE = KUBE.start(KubeConfig(objects=(storage(),)))
 IN_ZONE_B = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-b"]}

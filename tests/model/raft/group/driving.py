@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Any, TypeVar
 
+from wavetank.model.assembled.raft import RAFT
+from wavetank.model.interface import Action, Observation
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup
 from wavetank.model.raft.group.member import Memory
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.group.rules import Apply, Deliver, HearDisk, Sync, TimeOut
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.raft.progress import Progress
-from wavetank.model.world import Action, Observation
-from wavetank.model.worlds.raft import RAFT
 
 O = TypeVar("O", bound=Observation)  # noqa: E741
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.model.raft.group.driving import after, at_rest, begin, led, why_not
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, NotEnabled
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import (
     RULES,
@@ -37,7 +38,6 @@ from wavetank.model.raft.group.rules import (
     TimeOut,
     TransferLeadership,
 )
-from wavetank.model.world import Action, NotEnabled
 
 WILD = FrozenMap(
     dict.fromkeys(("break", "crash", "cut", "drop", "duplicate", "reorder", "tear"), 3)

@@ -15,7 +15,7 @@ from tests.model.raft.group.driving import (
     watched,
     why_not,
 )
-from wavetank.defects.bank import defect_named, put_back
+from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import Crashed, Restarted

@@ -1,14 +1,14 @@
 """Where the stories lead, with every invariant asked on the way."""
 
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.variants.raft import VARIANTS
 from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.raft import RAFT
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import Deliver, Sync, TimeOut
 from wavetank.model.raft.group.stories import AskAmidChange, FallBehind
-from wavetank.model.world import Action
-from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.run import Run
-from wavetank.variants.raft import VARIANTS
 
 
 def after(variant: str, *actions: Action) -> RaftGroup:

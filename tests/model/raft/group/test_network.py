@@ -17,6 +17,7 @@ from tests.model.raft.group.driving import (
     watched,
     why_not,
 )
+from wavetank.model.assembled.raft import RAFT
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import Ticked
 from wavetank.model.raft.group.rules import (
@@ -39,7 +40,6 @@ from wavetank.model.raft.group.rules import (
 )
 from wavetank.model.raft.node import Role
 from wavetank.model.raft.progress import ProgressState
-from wavetank.model.worlds.raft import RAFT
 
 # -- links ------------------------------------------------------------------------------------
 

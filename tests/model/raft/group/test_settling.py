@@ -17,10 +17,13 @@ from tests.model.raft.group.driving import (
     settled,
     why_not,
 )
-from wavetank.extensions import invariants_for
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.recovery import run_calm_phase
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind, Level
+from wavetank.model.assembled.raft import RAFT
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig, RaftGroup
 from wavetank.model.raft.group.observed import ReadConfirmed
 from wavetank.model.raft.group.rules import (
@@ -39,9 +42,6 @@ from wavetank.model.raft.group.rules import (
     TransferLeadership,
 )
 from wavetank.model.raft.node import ReadOnly
-from wavetank.model.world import Action
-from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.calm import run_calm_phase
 
 OURS = tuple(
     inv for inv in invariants_for(RAFT) if inv.component == "raft" and inv.level is not Level.CUSTOM

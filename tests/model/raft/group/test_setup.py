@@ -8,6 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.model.raft.group.driving import begin, led
+from wavetank.core.models import layer_named, world_names
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.administration import (
@@ -29,9 +32,6 @@ from wavetank.model.raft.group.rules import (
     Tear,
 )
 from wavetank.model.raft.node import ReadOnly
-from wavetank.support.errors import BadInput
-from wavetank.traces.codec import from_json_data, to_json_data
-from wavetank.worlds import layer_named, world_names
 
 CLIENT_RULES = (PROPOSE, READ_INDEX, RETRY_READ)
 ADMIN_RULES = (CHANGE_MEMBER, REPLACE_MEMBER, LEAVE_JOINT, TRANSFER_LEADERSHIP, FORGET_LEADER)

@@ -1,0 +1,148 @@
+"""Configuration, state and initial state of the ``full`` model.
+
+The control plane and etcd code is that of the ``kube`` and ``etcd`` models, and
+``cluster/over_etcd.py`` connects the two.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.kind_names import AnyKind
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.cluster.cast import Cast
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.over_etcd import WATCH, connect_all, etcd_moved, etcd_of
+from wavetank.model.cluster.start import start_plane
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, react, start_etcd
+from wavetank.model.etcd.config import OperatorConfig, ServerConfig
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Transition
+from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig, RaftGroup
+from wavetank.model.sorts import MemberId, Moment
+from wavetank.model.values import frozen
+
+Moved = Transition["FullWorld"]
+
+
+@frozen
+class FullConfig:
+    """The configuration of a control plane and of the Raft group that stores its data.
+
+    The bounds and fault limits of both apply, except the group's bounds on proposals and reads,
+    because those come from the control plane.
+
+    - ``kube``, ``raft``: the configurations of the control plane and of the group.
+    - ``works_behind``: etcd servers run compactions and open snapshots in separate steps.
+    - ``operator``: the requests that an etcd operator may make.
+    - ``stream_capacity``: the maximum number of responses in flight from etcd to an API server.
+    - ``slow_applies``: as in ``ServerConfig``.
+    - ``reboots``: a member's crash is often followed immediately by its recovery.
+    """
+
+    kube: KubeConfig = KubeConfig()
+    raft: RaftConfig = evolve(
+        REPLICATION_ONLY,
+        terms=4,
+        entries_max=8,
+        faults=FrozenMap({"crash": 1, "cut": 1, "drop": 2, "duplicate": 1, "reorder": 1}),
+    )
+    works_behind: bool = False
+    operator: OperatorConfig = OperatorConfig()
+    stream_capacity: int = 4
+    slow_applies: bool = False
+    reboots: bool = False
+
+
+@frozen
+class FullWorld(ClusterQueries):
+    """The state of the control plane and of the replicated etcd beneath it.
+
+    ``config``: the configuration of both. ``plane``: the control plane, which contains its etcd.
+    """
+
+    config: FullConfig
+    plane: ControlPlane
+
+    @property
+    def etcd(self) -> EtcdState:
+        """The state of the underlying etcd."""
+        return etcd_of(self.plane)
+
+    def _short_repr(self) -> str:
+        return f"<FullState of {self.plane!r}>"
+
+    @property
+    def clock(self) -> int:
+        """The time on the API servers' clocks, in seconds."""
+        return self.plane.clock
+
+    def _list(self, kind: AnyKind) -> tuple[Any, ...]:
+        return self.plane._list(kind)
+
+    def _lookup(self, kind: AnyKind, key: str) -> Any:
+        return self.plane.object(kind, key)
+
+    def _configured(self) -> tuple[KubeObject, ...]:
+        return self.plane._configured()
+
+    def _is_serving(self, node: str, uid: str) -> bool:
+        return self.plane._is_serving(node, uid)
+
+    def leaders(self) -> tuple[MemberId, ...]:
+        """Return the etcd members that consider themselves leader; see ``RaftGroup.leaders``."""
+        return self.etcd.leaders()
+
+    def leader(self) -> MemberId | None:
+        """Return the id of etcd's current leader, or None; see ``RaftGroup.leader``."""
+        return self.etcd.leader()
+
+    def controller_leaders(self, controller: str) -> tuple[str, ...]:
+        """Return the processes of a controller that consider themselves leader."""
+        return self.plane.controller_leaders(controller)
+
+    def controller_leader(self, controller: str) -> str | None:
+        """Return the process of a controller that holds its Lease, or None."""
+        return self.plane.controller_leader(controller)
+
+
+def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:
+    """Return the initial state: all processes run, and etcd has the objects but no leader yet.
+
+    Every member stores the configured objects. ``begins`` is the initial clock time. Raises
+    ``ValueError`` if the API server rejects an object.
+    """
+    plane = start_plane(cast, config.kube, begins)
+    etcd_config = EtcdConfig(
+        clients=0,
+        requests=0,
+        watches=0,
+        watch_ids=(WATCH,),
+        stream_capacity=config.stream_capacity,
+        raft=config.raft,
+        servers=ServerConfig(works_behind=config.works_behind, slow_applies=config.slow_applies),
+        operator=config.operator,
+    )
+    return FullWorld(config, connect_all(plane, start_etcd(etcd_config, plane.store)))
+
+
+def with_plane(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
+    """Apply a control plane transition to the full state."""
+    return Transition(FullWorld(world.config, moved.world), moved.observed)
+
+
+def with_etcd(world: FullWorld, moved: Transition[EtcdState]) -> Moved:
+    """Apply an etcd transition to the full state, delivering its responses to the API servers."""
+    return with_plane(world, etcd_moved(world.plane, moved))
+
+
+def with_group(world: FullWorld, moved: Transition[RaftGroup]) -> Moved:
+    """Apply a transition of etcd's Raft group to the full state."""
+    return with_etcd(world, react(world.etcd, moved))
+
+
+FullState = FullWorld
+"""The public name of ``FullWorld``."""

@@ -1,0 +1,184 @@
+"""The configuration of a complete cluster: what any real one has, whatever its initial objects.
+
+``wavetank serve``, the operator hunts and the conformance harness all build their cluster with
+:func:`complete_cluster`. Objects that only clients read are listed by :func:`bootstrap_objects`,
+so that a server can store them when they are first requested.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.model.api.access import ClusterRole
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.carried import completed
+from wavetank.model.api.claims import DEFAULT_CLASS
+from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.node import Node
+from wavetank.model.api.objects import as_stored, decode_object, encode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.service import SERVICE_NAME_LABEL
+from wavetank.model.api.storage import StorageClass
+from wavetank.model.api.wire import freeze
+from wavetank.model.apiserver.admission.pod_volumes import with_ephemeral_claims
+from wavetank.model.apiserver.admission.priority import SYSTEM_PRIORITIES
+from wavetank.model.apiserver.complete import gates_turned_off
+from wavetank.model.apiserver.ranges import address_at
+from wavetank.model.apiserver.reading import without_gated_fields
+from wavetank.model.assembled.kube import ONLY_FOR_CLIENTS as ONLY_FOR_CLIENTS
+from wavetank.model.client.flags import BUDGET_CONDITIONS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.attach_detach import ATTACH_DETACH
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.endpoint_mirroring import SKIP_MIRROR
+from wavetank.model.controllers.role_aggregation import with_aggregated_rules
+from wavetank.model.controllers.root_ca import root_ca_map
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.config import SchedulerConfig
+
+SYSTEM_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
+"""The namespaces that every cluster has."""
+
+DEFAULT_STORAGE_CLASS = StorageClass(
+    ObjectMeta("wavetank", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
+    "wavetank.dev/simulated",
+)
+
+
+COMPLETING_CONTROLLERS = (ATTACH_DETACH, CORDON_TAINT, *ONLY_FOR_CLIENTS)
+"""The optional controllers that a complete cluster runs."""
+
+WATCH_WINDOW = 500
+"""Changes per kind that the API server keeps. A rollout may write hundreds between deliveries."""
+
+_PLATFORM = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
+_API_SERVER_ADDRESS = "192.0.2.1"
+"""The address in the Endpoints of the ``kubernetes`` Service. It is reserved for documentation."""
+
+
+def complete_cluster(
+    config: KubeConfig,
+    feature_gates: Mapping[str, bool] = FrozenMap(),
+    *,
+    storage_class: bool = True,
+) -> KubeConfig:
+    """Return the configuration with the behaviour and the objects of any real cluster.
+
+    - ``feature_gates``: the gates that differ from the release's defaults.
+    - ``storage_class``: add a default StorageClass, unless the objects include one.
+
+    If ``config.controllers`` is set, no controller is added. A complete cluster is returned as is.
+    """
+    if config.complete:
+        return config
+    config = with_namespaces(config)
+    off = gates_turned_off(feature_gates, config.release)
+    given = [without_gated_fields(each, off) for each in config.objects]
+    given = [with_ephemeral_claims(each) if isinstance(each, Pod) else each for each in given]
+    namespaces = [each for each in given if isinstance(each, Namespace)]
+    present = {(each.kind, key_of(each)) for each in given}
+    built_in = _built_in_objects(config, namespaces, storage_class=storage_class)
+    added = () if config.controllers else (each.name for each in COMPLETING_CONTROLLERS)
+    return evolve(
+        config,
+        complete=True,
+        feature_gates=FrozenMap(feature_gates),
+        nodes=tuple(_as_registered(node, n) for n, node in enumerate(config.nodes)),
+        objects=(
+            *namespaces,
+            *(each for each in built_in if (each.kind, key_of(each)) not in present),
+            *(each for each in given if not isinstance(each, Namespace)),
+        ),
+        extra_controllers=tuple(dict.fromkeys((*config.extra_controllers, *added))),
+        schedulers=config.schedulers or (SchedulerConfig(),),
+        flags=config.flags.set(BUDGET_CONDITIONS, 1),
+        watch_window=max(config.watch_window, WATCH_WINDOW),
+        counts_devices=True,
+    )
+
+
+def with_namespaces(config: KubeConfig) -> KubeConfig:
+    """Return the configuration with the system namespaces and those that its objects use."""
+    existing = {obj.metadata.name for obj in config.objects if obj.kind == Namespace.kind}
+    used = {obj.metadata.namespace for obj in config.objects if obj.metadata.namespace}
+    missing = sorted({*SYSTEM_NAMESPACES, *used} - existing)
+    added = tuple(Namespace(ObjectMeta(name, "")) for name in missing)
+    return evolve(config, objects=(*added, *config.objects))
+
+
+def _as_registered(node: Node, number: int) -> Node:
+    """Return the node with the labels and addresses that its kubelet would register."""
+    name, status = node.metadata.name, node.status
+    labels = completed(node.metadata.labels, {**_PLATFORM, "kubernetes.io/hostname": name})
+    labels = completed(labels, {f"beta.{key}": labels[key] for key in _PLATFORM})
+    address = f"172.18.{(number + 2) // 256}.{(number + 2) % 256}"
+    addresses = [{"type": "InternalIP", "address": address}, {"type": "Hostname", "address": name}]
+    status = evolve(status, rest=completed(status.rest, {"addresses": freeze(addresses)}))
+    return evolve(node, metadata=evolve(node.metadata, labels=labels), status=status)
+
+
+def _built_in_objects(
+    config: KubeConfig, namespaces: list[Namespace], *, storage_class: bool
+) -> Iterator[KubeObject]:
+    for namespace in namespaces:
+        yield ServiceAccount(ObjectMeta("default", namespace.metadata.name))
+        yield root_ca_map(namespace.metadata.name, config.root_ca)
+    yield from (as_stored(decode_object(each)) for each in _kubernetes_service())
+    classes = (each for each in config.objects if isinstance(each, StorageClass))
+    has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
+    if storage_class and not has_default:
+        yield DEFAULT_STORAGE_CLASS
+
+
+def _kubernetes_service() -> Iterator[dict[str, Any]]:
+    """Yield the Service of the API server, with its Endpoints and its EndpointSlice."""
+
+    def named(api_version: str, kind: str, labels: dict[str, str]) -> dict[str, Any]:
+        metadata = {"name": "kubernetes", "namespace": "default", "labels": labels}
+        return {"apiVersion": api_version, "kind": kind, "metadata": metadata}
+
+    address, port = address_at(1, "IPv4"), {"name": "https", "port": 6443, "protocol": "TCP"}
+    yield named("v1", "Service", {"component": "apiserver", "provider": "kubernetes"}) | {
+        "spec": {
+            "clusterIP": address,
+            "clusterIPs": [address],
+            "ipFamilies": ["IPv4"],
+            "ipFamilyPolicy": "SingleStack",
+            "ports": [port | {"port": 443, "targetPort": 6443}],
+        }
+    }
+    yield named("v1", "Endpoints", {SKIP_MIRROR: "true"}) | {
+        "subsets": [{"addresses": [{"ip": _API_SERVER_ADDRESS}], "ports": [port]}]
+    }
+    yield named("discovery.k8s.io/v1", "EndpointSlice", {SERVICE_NAME_LABEL: "kubernetes"}) | {
+        "addressType": "IPv4",
+        "endpoints": [{"addresses": [_API_SERVER_ADDRESS], "conditions": {"ready": True}}],
+        "ports": [port],
+    }
+
+
+def bootstrap_objects(kind: str) -> Iterator[dict[str, Any]]:
+    """Yield the objects of a kind that are in effect without being stored, as JSON data.
+
+    These are the default roles and bindings, and the system PriorityClasses.
+    """
+    if kind == PriorityClass.kind:
+        for name, value in SYSTEM_PRIORITIES.items():
+            head = {"apiVersion": "scheduling.k8s.io/v1", "kind": kind}
+            yield head | {"metadata": {"name": name}, "value": value}
+        return
+    from wavetank.model.apiserver.default_roles import default_objects  # slow to load
+
+    for obj in default_objects():
+        if obj.kind == kind:
+            data = encode_object(
+                with_aggregated_rules(obj, ()) if kind == ClusterRole.kind else obj
+            )
+            metadata = data["metadata"]
+            metadata.setdefault("labels", {})["kubernetes.io/bootstrapping"] = "rbac-defaults"
+            metadata["annotations"] = {"rbac.authorization.kubernetes.io/autoupdate": "true"}
+            yield data

@@ -1,0 +1,107 @@
+"""The calm phase of the control plane: a fair, fault-free schedule.
+
+One round heals and restarts everything (API servers first), relists the lost watches and advances
+time by ten seconds. Then, twice: every process catches up, and containers become ready, finish
+terminating, or run to completion.
+
+An informer that has meanwhile fallen out of an API server's watch window relists before it catches
+up, as a reflector does immediately. Otherwise a cluster whose nodes renew more leases at once than
+the window holds would be behind at the end of every round.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import lru_cache
+from itertools import starmap
+from typing import Any
+
+from wavetank.model.api.meta import key_of
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.containers import (
+    BecomeReady,
+    FinishContainer,
+    OfPod,
+    StopContainer,
+    containers_may_end,
+)
+from wavetank.model.cluster.failures import HealNode
+from wavetank.model.cluster.servers import RestartServer
+from wavetank.model.cluster.stalls import ResumeServer
+from wavetank.model.cluster.work import CatchUp, ReceiveAnswer, Relist, Restart
+from wavetank.model.interface import Action
+from wavetank.model.machines.machine import Machine
+from wavetank.model.same import once
+from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
+
+
+def happenings(plane: ControlPlane) -> tuple[Action, ...]:
+    """Return the containers' spontaneous actions: stopping, completing and becoming ready."""
+    return _container_actions(*_containers(plane))
+
+
+def _containers(plane: ControlPlane) -> tuple[tuple[ObjectKey, ...], bool]:
+    """Return the keys of the pods on machines or in the store, and whether containers may end."""
+    return _pod_keys(plane.machines, plane.objects("Pod")), containers_may_end(plane)
+
+
+@once
+def _pod_keys(machines: Mapping[NodeName, Machine], pods: tuple[Any, ...]) -> tuple[ObjectKey, ...]:
+    here = {box.key for machine in machines.values() for box in machine.pods.values()}
+    return tuple(dict.fromkeys((*sorted(here), *map(key_of, pods))))
+
+
+@lru_cache(64)
+def _container_actions(pods: tuple[ObjectKey, ...], may_end: bool) -> tuple[Action, ...]:
+    happens: tuple[type[OfPod], ...] = (StopContainer, BecomeReady)
+    if may_end:
+        happens = (StopContainer, FinishContainer, BecomeReady)
+    return tuple(action(key) for key in pods for action in happens)
+
+
+@lru_cache(64)
+def action_for_each(action: Callable[[Any], Action], names: tuple[str, ...]) -> tuple[Action, ...]:
+    """Return the action for each name. Successive rounds share these objects."""
+    return tuple(map(action, names))
+
+
+def calm_round(plane: ControlPlane) -> tuple[Action, ...]:
+    """Return one fair round, as a sequence of actions to try in order."""
+    answers: tuple[tuple[ProcessName, str], ...] = ()
+    for name in plane.names:
+        if running := plane.processes[name].running:
+            answers += tuple([(name, program.name) for program in running.values()])
+    down = plane.cut, plane.stalled, tuple(plane.servers)
+    return _round(*down, plane.names, plane.streams, answers, *_containers(plane))
+
+
+@lru_cache(64)
+def _round(
+    cut: tuple[NodeName, ...],
+    stalled: tuple[str, ...],
+    servers: tuple[str, ...],
+    names: tuple[ProcessName, ...],
+    streams: tuple[str, ...],
+    answers: tuple[tuple[ProcessName, str], ...],
+    pods: tuple[ObjectKey, ...],
+    may_end: bool,
+) -> tuple[Action, ...]:
+    everyone, containers = action_for_each(CatchUp, names), _container_actions(pods, may_end)
+    listing = action_for_each(Relist, streams)
+    return (
+        *map(HealNode, cut),
+        *map(ResumeServer, stalled),
+        *map(RestartServer, servers),
+        *action_for_each(Restart, names),
+        *starmap(ReceiveAnswer, answers),
+        *listing,
+        PassTime(10),
+        *everyone,
+        *containers,
+        *listing,
+        *everyone,
+        *containers,
+        *listing,
+        *everyone,
+    )

@@ -1,0 +1,122 @@
+"""A defect is swapped in from outside, everywhere, and swapped out again."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.shipped_traces import shipped_traces
+from wavetank.core.defects.bank import all_defects, defect_named, is_user_defect, put_back
+from wavetank.core.defects.defect import Anomaly, Defect, Replacement
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.model.raft import commit
+from wavetank.model.raft.conf_change import Configuration
+from wavetank.model.raft.log import Entry, Log
+
+LOG = Log((Entry(1, 1),))
+
+
+def test_a_defect_is_there_within_the_block_and_gone_after_it() -> None:
+    assert not commit.may_commit_by_counting(LOG, 1, 2)
+    with put_back(defect_named("R1")):
+        assert commit.may_commit_by_counting(LOG, 1, 2)
+        voters = Configuration((1, 2, 3))
+        acknowledged = commit.commit_after_acknowledgement(LOG, voters, {1: 1, 2: 1}, 0, 2)
+        assert acknowledged == 1, "callers inside the model meet the defect too"
+    assert not commit.may_commit_by_counting(LOG, 1, 2)
+
+
+def test_it_is_gone_also_when_the_block_ends_badly() -> None:
+    with pytest.raises(ZeroDivisionError), put_back(defect_named("R1")):
+        raise ZeroDivisionError
+    assert not commit.may_commit_by_counting(LOG, 1, 2)
+
+
+def test_functions_imported_by_name_are_replaced_too() -> None:
+    from wavetank.model.raft import ready
+    from wavetank.model.raft.group import member
+
+    original = ready.waits_for_sync
+    with put_back(defect_named("R3")):
+        assert member.waits_for_sync is ready.waits_for_sync is not original
+    assert member.waits_for_sync is ready.waits_for_sync is original
+
+
+def test_a_defect_that_has_fallen_behind_the_model_says_so() -> None:
+    stale = Defect(
+        id="R99",
+        name="stale",
+        title="",
+        source="",
+        layer="raft",
+        breaks=(),
+        replaces=(Replacement("wavetank.model.raft.commit", "no_such_function", print),),
+    )
+    with pytest.raises(LookupError, match="has no function 'no_such_function'"), put_back(stale):
+        pass
+
+
+def test_an_unknown_defect_names_the_nearest() -> None:
+    with pytest.raises(BadInput, match="did you mean 'commit-previous-term'"):
+        defect_named("commit-previous-terms")
+
+
+@pytest.mark.parametrize("defect", all_defects(), ids=lambda d: d.id)
+def test_every_defect_fits_the_model(defect: Defect) -> None:
+    """Each replaces functions that exist (an anomaly none), and names invariants that exist."""
+    from wavetank.core.extensions import invariant_named
+    from wavetank.core.models import layer_named
+
+    assert isinstance(defect, Anomaly) or defect.replaces or defect.edits
+    with put_back(defect):
+        pass
+    for name in defect.breaks:
+        invariant_named(layer_named(defect.layer), name)
+    for name in defect.breaks_of_kubernetes:
+        assert invariant_named(layer_named("full"), name).component == "kube"
+
+
+@pytest.mark.parametrize("path", shipped_traces(), ids=lambda p: p.stem)
+def test_a_saved_trace_breaks_what_its_defect_is_known_to_break(path: Path) -> None:
+    trace = read_trace(path)
+    if trace.defect is not None:
+        defect = defect_named(trace.defect)
+        above = defect.breaks_of_kubernetes if trace.layer == "full" else ()
+        assert trace.invariant in (*defect.breaks, *above)
+
+
+def test_bugs_of_raft_and_etcd_lose_objects_of_kubernetes() -> None:
+    found = {
+        trace.defect
+        for trace in map(read_trace, shipped_traces("full-"))
+        if trace.invariant == "stored_object_changes_only_by_write"
+    }
+    assert len(found) >= 3
+
+
+CATALOGUE = [*range(1, 12), 13, 14, 15, 16, 18, 20, *range(24, 29), 31]
+
+
+def test_every_raft_bug_of_the_catalogue_is_in_the_bank_with_a_trace() -> None:
+    traced = {read_trace(path).defect for path in shipped_traces("raft-")}
+    assert {f"R{number}" for number in CATALOGUE} <= traced
+
+
+OF_ETCD = [1, 2, 3, 5, 6, 8, 10, *range(13, 21), *range(23, 27), 29]
+
+
+def test_every_bug_of_etcd_has_a_trace_and_eight_are_seen_from_kubernetes() -> None:
+    traced = {path.name.split("-")[1] for path in shipped_traces("etcd-")}
+    assert {f"E{number}" for number in OF_ETCD} <= traced
+    above = map(read_trace, shipped_traces("full-E"))
+    assert (
+        len({t.defect for t in above if t.invariant in defect_named(t.defect).breaks_of_kubernetes})
+        >= 8
+    )
+
+
+def test_every_entry_of_the_bank_has_a_trace() -> None:
+    """A benchmark bug has a written run instead, which ``test_upstream.py`` plays."""
+    traced = {path.name.split("-")[1] for path in shipped_traces()}
+    prepared = (each for each in all_defects() if not (is_user_defect(each) or each.is_benchmark))
+    assert {each.id for each in prepared} <= traced

@@ -1,0 +1,38 @@
+"""A source edit changes one function of the model, and only while its defect is injected."""
+
+import pytest
+
+from wavetank.core.defects import Defect, SourceEdit
+from wavetank.core.defects.bank import put_back
+from wavetank.model.cluster.users import Cordon, called
+from wavetank.model.interface import Model
+
+USERS = "wavetank.model.cluster.users"
+
+
+def defect_with(*edits):
+    return Defect(id="X1", name="x", title="", source="", layer="kube", breaks=(), edits=edits)
+
+
+def test_an_edit_reaches_references_that_were_taken_before():
+    with put_back(defect_with(SourceEdit(USERS, "called", '" ".join', '"-".join'))):
+        assert called("default/web") == "Deployment-default/web"
+    assert called("default/web") == "Deployment default/web"
+
+
+def test_two_edits_of_one_method_both_apply():
+    first = SourceEdit(USERS, "Cordon.sentence", "a user", "a robot")
+    second = SourceEdit(USERS, "Cordon.sentence", "cordons", "paints")
+    with put_back(defect_with(first, second)):
+        assert Cordon("n1").sentence() == "a robot paints node n1"
+    assert Cordon("n1").sentence() == "a user cordons node n1"
+
+
+@pytest.mark.parametrize(
+    ("function", "old", "message"),
+    [("Model.step", "no such text", "0 times"), ("Model.missing", "x", "has no function")],
+)
+def test_an_outdated_edit_is_reported(function, old, message):
+    defect = defect_with(SourceEdit(Model.__module__, function, old, ""))
+    with pytest.raises(LookupError, match=message), put_back(defect):
+        pass

@@ -1,0 +1,58 @@
+"""Skipping idle time changes nothing that a user can see, except the phase of the polls."""
+
+import pytest
+
+from wavetank import KUBE, KubeConfig, Restrictions
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.model.cluster.failures import Crash, CrashNode, CutNode
+from wavetank.model.cluster.users import Drain, RemoveNode, RollOut
+
+FAULTS = {"crash_node": 2, "cut_node": 1, "crash_process": 1}
+
+
+def changes_after(disturbances):
+    """Return when pods and nodes change during eight minutes, and the number of steps of time."""
+    config = Restrictions(True, FAULTS).apply(KUBE, KubeConfig())
+    run = Run(KUBE, config, Checker.of(KUBE, ()))
+    schedule, changes = FairSchedule(KUBE, lambda: run.world), {}
+
+    def take(action):
+        before = run.world
+        run.step(action)
+        schedule.note(before, action, run.world)
+        pods = tuple(
+            (p.metadata.name, p.spec.node_name, p.status.ready, bool(p.metadata.deletion_timestamp))
+            for p in run.world.objects("Pod")
+        )
+        nodes = tuple((n.status.ready, len(n.spec.taints)) for n in run.world.objects("Node"))
+        changes.setdefault((pods, nodes), run.world.clock)
+
+    for action in disturbances:
+        take(action)
+    for action in schedule.run_for(480):
+        take(action)
+    return changes, sum(isinstance(action, PassTime) for action in run.actions)
+
+
+@pytest.mark.parametrize(
+    "disturbances",
+    [
+        [CrashNode("n1")],
+        [CutNode("n2"), RollOut("default/web", "web:2")],
+        [CrashNode("n1"), CrashNode("n2")],
+        [CrashNode("n1"), Drain("n1")],
+        [CrashNode("n3"), RemoveNode("n3")],
+        [Crash("scheduler"), Drain("n2")],
+    ],
+    ids=str,
+)
+def test_skipped_polls_would_have_found_nothing(disturbances, monkeypatch):
+    skipping, few = changes_after(disturbances)
+    monkeypatch.setattr("wavetank.core.runs.fair_schedule.events_in", due_in)
+    exact, many = changes_after(disturbances)
+    assert list(skipping) == list(exact) and len(exact) > 1
+    assert all(0 <= skipping[state] - exact[state] < 5 for state in exact)
+    assert few < many / 3

@@ -1,0 +1,52 @@
+"""The worlds that the contract is asked of: those of random walks, of every layer and of a user's.
+
+``random_worlds(layer, config)`` goes a few hundred random steps and gives the worlds on the way.
+A world of your own is asked too, when pytest has loaded it:
+``pytest tests/model/assembled/contract --tank-invariants your_world.py``.
+"""
+
+from collections.abc import Iterator
+from functools import cache
+from random import Random
+from typing import Any
+
+from wavetank.core.models import layer_named, world_names
+from wavetank.model.interface import Model
+from wavetank.search.walks.action_sampler import ActionSampler
+from wavetank.search.walks.random_walk import draw_swarm_weights
+
+LAYERS: dict[str, Model[Any]] = {name: layer_named(name) for name in world_names()}
+
+
+def random_worlds(
+    layer: Model[Any],
+    *,
+    config: Any = None,
+    seed: int = 0,
+    walks: int = 4,
+    length: int = 60,
+    every: int = 10,
+) -> Iterator[Any]:
+    """The start, and the world after every so many steps of some random walks.
+
+    ``config``: the layer's default when None.
+    """
+    random = Random(seed)
+    start = layer.start(layer.config() if config is None else config)
+    yield start
+    for _ in range(walks):
+        sampler = ActionSampler(layer, draw_swarm_weights(layer, random, start))
+        world = start
+        for taken in range(1, length + 1):
+            chosen, _ = sampler.draw(world, random.random, 1000)
+            if chosen is None:
+                break
+            world = layer.step(world, chosen[1]).world
+            if taken % every == 0:
+                yield world
+
+
+@cache
+def usual_worlds(layer: Model[Any]) -> tuple[Any, ...]:
+    """Those of four walks, made once for all who ask something of them."""
+    return tuple(random_worlds(layer))

@@ -1,0 +1,98 @@
+"""No member of a group is special: under other names everything goes on alike, by other names.
+
+A world whose members are renamed steps to the renamed world under the renamed action. That holds
+only if every place where a member's id stands says so (``model/sorts.py``), which is what this
+asks. Two things are by name: how long a node waits before it stands for election, which stands for
+a draw (each other outcome of it is the action ``time_out``), so no clock ticks here; and in which
+order a node puts down what it sends to different members.
+"""
+
+from collections.abc import Iterator
+from itertools import permutations
+from random import Random
+from typing import Any
+
+import pytest
+from attrs import evolve as attrs_evolve
+
+from wavetank.core.models import layer_named
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Model, Rule
+from wavetank.model.raft.group.config import RaftConfig
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.member import Member
+from wavetank.model.raft.group.observed import Handled
+from wavetank.model.raft.message import Message
+from wavetank.model.renaming import renamed
+from wavetank.model.sorts import MemberId
+
+CONFIGS = {
+    "everything": RaftConfig(terms=9, changes=4, transfers=2, forgets=1, reads=4),
+    "asynchronous": RaftConfig(terms=9, async_storage_writes=True, pre_vote=True, spares=0),
+    "links that break": RaftConfig(
+        terms=9, spares=0, faults=FrozenMap({"break": 2, "cut": 3, "crash": 2})
+    ),
+}
+STEPS = 150
+LOOK_EVERY = 25
+"""To rename a world takes as long as some fifty steps."""
+
+
+def by_target(messages: tuple[Message, ...]) -> tuple[Message, ...]:
+    return tuple(sorted(messages, key=lambda message: message.target))
+
+
+def _plain(member: Member) -> Member:
+    memory = member.memory
+    if memory is None:
+        return member
+    writes = tuple(attrs_evolve(w, messages=by_target(w.messages)) for w in memory.writes)
+    node = evolve(memory.node, timeout=0)
+    return attrs_evolve(member, memory=evolve(memory, node=node, writes=writes))
+
+
+def without_draws(world: Any) -> Any:
+    """The world without what is by name."""
+    if isinstance(world, EtcdWorld):
+        return evolve(world, group=without_draws(world.group))
+    assert isinstance(world, RaftGroup)
+    return evolve(world, members=FrozenMap({i: _plain(m) for i, m in world.members.items()}))
+
+
+def told(observed: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Of an input the message: the nodes are compared with the worlds."""
+    return tuple(seen.given if isinstance(seen, Handled) else seen for seen in observed)
+
+
+def _walk(layer: Model[Any], world: Any, random: Random) -> Iterator[tuple[Action, Any]]:
+    rules = [rule for rule in layer.rules if isinstance(rule, Rule) and rule.name != "tick"]
+    for _ in range(STEPS):
+        enabled = {rule: there for rule in rules if (there := list(rule.enabled(world)))}
+        if not enabled:
+            return
+        (rule,) = random.choices(list(enabled), [each.weight or 1 for each in enabled])
+        action = random.choice(enabled[rule])
+        after = layer.step(world, action)
+        yield action, after
+        world = after.world
+
+
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("name", CONFIGS)
+@pytest.mark.parametrize("of", ["raft", "etcd"])
+def test_members_under_other_names_do_the_same(of: str, name: str, seed: int) -> None:
+    layer, random = layer_named(of), Random(seed)
+    config = CONFIGS[name] if of == "raft" else layer.config(raft=CONFIGS[name])
+    ids = CONFIGS[name].ids()
+    names = random.choice([each for each in permutations(ids) if each != ids])
+    renaming = {MemberId: lambda i: names[i - 1] if i > 0 else i}
+    start = layer.start(config)
+    twin = renamed(start, renaming)
+    for number, (action, after) in enumerate(_walk(layer, start, random), 1):
+        moved = layer.step(twin, renamed(action, renaming))
+        assert told(moved.observed) == renamed(told(after.observed), renaming), action
+        twin = moved.world
+        if number % LOOK_EVERY == 0:
+            assert without_draws(twin) == without_draws(renamed(after.world, renaming)), number

@@ -1,0 +1,108 @@
+"""A world's twin: the same with other terms, uids, revisions and times, where only order counts."""
+
+import re
+from collections.abc import Callable
+from functools import singledispatch
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.assembled.full_form import lowest_living_revision
+from wavetank.model.assembled.full_state import FullWorld
+from wavetank.model.canonical import values_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.interface import Model
+from wavetank.model.raft.group.form import lowest_living_term
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.renaming import renamed
+from wavetank.model.sorts import Address, Mark, Moment, Revision, Since, Stamp, Term, Version
+
+MORE = 256
+"""So many uids more were given in the twin of a control plane: a pod's address ends as before, and
+its text is in the same order among others."""
+
+LATER = 1000
+"""So many seconds later it is there."""
+
+Renaming = dict[Any, Callable[[Any], Any]]
+
+
+def twin_of(layer: Model[Any], world: Any) -> Any:
+    """The twin of a world of this layer; the world itself where none is known.
+
+    Time 0 stands for no time, so a control plane of that moment has none.
+    """
+    return _twin(world)
+
+
+@singledispatch
+def _twin(world: Any) -> Any:
+    return world
+
+
+@_twin.register
+def _(group: RaftGroup) -> RaftGroup:
+    return renamed(group, after_elections(group))
+
+
+@_twin.register
+def _(world: EtcdWorld) -> EtcdWorld:
+    return evolve(world, group=_twin(world.group))
+
+
+@_twin.register
+def _(plane: ControlPlane) -> ControlPlane:
+    return in_use(renamed(plane, AFTER_WRITES)) if is_late(plane) else plane
+
+
+@_twin.register
+def _(world: FullWorld) -> FullWorld:
+    if not is_late(world.plane):
+        return world
+    renaming = {**after_elections(world.etcd.group), **AFTER_WRITES}
+    renaming[Revision] = _further(lowest_living_revision(world), 500)
+    twin = renamed(world, renaming)
+    return evolve(twin, plane=in_use(twin.plane))
+
+
+def is_late(plane: ControlPlane) -> bool:
+    """Whether nothing that goes on was begun at time 0."""
+    begun = (values_of(server.handling, Moment) for server in plane.servers.values())
+    return bool(plane.clock) and all(0 not in moments for moments in begun)
+
+
+def after_elections(group: RaftGroup) -> Renaming:
+    """Everybody has seen so many elections more, and the log is from longer ago still."""
+    base = lowest_living_term(group)
+    return {Term: _further(base, 7 * len(group.ids))} if base else {}
+
+
+def _further(base: int, more: int) -> Callable[[int], int]:
+    """So many more from ``base`` on; what lies below keeps its order and nothing else."""
+
+    def further(value: int) -> int:
+        if not value:
+            return 0
+        return value + more if value >= base else value * 2 - base + more - 1
+
+    return further
+
+
+AFTER_WRITES: Renaming = {
+    Revision: lambda revision: revision and 3 * revision + 17,
+    Version: lambda version: version + 5,
+    Moment: lambda moment: moment + LATER,
+    Since: lambda since: since and since + LATER,
+    Mark: lambda mark: mark and mark + LATER,
+    Stamp: lambda stamp: stamp and stamp + LATER,
+    Address: lambda address: address.replace("10.244.0.", "10.244.1."),
+    str: lambda text: re.sub(r"uid-(\d+)", lambda n: f"uid-{int(n[1]) + MORE:04}", text),
+}
+"""All that was ever written was written later, between other writes, by a cluster in use."""
+
+
+def in_use(plane: ControlPlane) -> ControlPlane:
+    """The API server has given more uids."""
+    return evolve(plane, mint=Mint(plane.mint.uids + MORE, plane.mint.names))

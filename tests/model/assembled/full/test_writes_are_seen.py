@@ -1,0 +1,53 @@
+"""No API write is made inside a step of which only the ends are seen."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from random import Random
+from typing import Any
+
+import pytest
+
+from wavetank.model.assembled.full import FULL
+from wavetank.model.assembled.kube import KUBE
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Action, Model, Transition
+from wavetank.search.walks.action_sampler import ActionSampler
+
+
+def small_steps(
+    layer: Model[Any], seed: int, draws: int
+) -> Iterator[tuple[Any, Action, Transition[Any]]]:
+    """The small steps of a random walk and of a fair round after it, each with the world before."""
+    random, world = Random(seed), layer.start(layer.config())
+    sampler = ActionSampler(layer)
+
+    def chosen() -> Iterator[Action]:
+        left = float(draws)
+        while (drawn := sampler.draw(world, random.random, left))[0] is not None:
+            left -= drawn[1] + 1
+            yield drawn[0][1]
+        for _ in range(3):
+            yield from layer.calm(world)
+
+    for action in chosen():
+        if layer.why_not(world, action) is None:
+            for small, moved in layer.transitions(world, action):
+                yield world, small, moved
+                world = moved.world
+
+
+@pytest.mark.parametrize("seed", [2, 3, 4])
+@pytest.mark.parametrize("layer", [KUBE, FULL], ids=["kube", "full"])
+def test_a_step_makes_one_write_and_brings_it(layer: Model[Any], seed: int) -> None:
+    writes, hidden = 0, []
+    for before, small, moved in small_steps(layer, seed, draws=1500):
+        here = [each for each in moved.observed if isinstance(each, ApiEvent)]
+        was = before.store if layer is KUBE else before.plane.store
+        now = moved.world.store if layer is KUBE else moved.world.plane.store
+        revisions = now.revision - was.revision
+        writes += revisions
+        if revisions > 1 or len(here) != revisions:
+            hidden.append((small.sentence(), revisions, len(here)))
+    assert writes > 20
+    assert hidden == []

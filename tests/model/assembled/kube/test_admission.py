@@ -1,0 +1,110 @@
+"""Limits, quotas and classes bound what the model's own controllers make, as they do users."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.objects import decode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.atomic import handle
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.kube import kube_layer
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig, web_deployment
+from wavetank.model.cluster.users import Apply
+from wavetank.model.etcd.mvcc import Store
+
+LAYER = kube_layer()
+
+
+def manifest(kind: str, api_version: str = "v1", **body: Any) -> KubeObject:
+    """An object as a user would write it."""
+    metadata = {"name": kind.lower()} | ({"namespace": "default"} if api_version == "v1" else {})
+    head = {"apiVersion": api_version, "kind": kind, "metadata": metadata}
+    made: KubeObject = decode_object(head | body)
+    return made
+
+
+def after(number: int, *objects: KubeObject) -> ControlPlane:
+    """The world of these objects after fair rounds."""
+    return rounds(LAYER.start(KubeConfig(objects=objects)), number)
+
+
+def rounds(plane: ControlPlane, number: int) -> ControlPlane:
+    """The world after so many fair rounds."""
+    for _ in range(number):
+        plane = fair_round(LAYER, plane)
+    return plane
+
+
+def used(plane: ControlPlane) -> dict[str, str]:
+    (quota,) = plane.objects(ResourceQuota.kind)
+    found: dict[str, str] = thaw(quota.status.rest["used"])
+    return found
+
+
+def test_a_replica_set_makes_no_more_pods_than_the_quota_allows() -> None:
+    quota = manifest("ResourceQuota", spec={"hard": {"pods": "2", "requests.cpu": "10"}})
+    plane = LAYER.start(KubeConfig(objects=(quota,), edits=(web_deployment(5),)))
+    plane = LAYER.step(rounds(plane, 2), Apply("Deployment default/web")).world
+    plane = rounds(plane, 8)
+    assert len(plane.objects(Pod.kind)) == 2
+    assert used(plane) == {"pods": "2", "requests.cpu": "1"}
+
+
+def test_the_controller_counts_what_was_there_before_the_quota() -> None:
+    quota = manifest("ResourceQuota", spec={"hard": {"pods": "9", "count/deployments.apps": "1"}})
+    plane = after(8, web_deployment(3), quota)
+    assert used(plane) == {"pods": "3", "count/deployments.apps": "1"}
+
+
+def test_pods_of_controllers_get_the_limits_of_their_namespace_and_the_priority_of_a_class() -> (
+    None
+):
+    item = {"type": "Container", "default": {"memory": "2Gi"}, "defaultRequest": {"memory": "1Gi"}}
+    bounds = manifest("LimitRange", spec={"limits": [item]})
+    high = manifest("PriorityClass", "scheduling.k8s.io/v1", value=7, globalDefault=True)
+    plane = after(4, bounds, high, web_deployment(1))
+    (pod,) = plane.objects(Pod.kind)
+    assert dict(pod.spec.containers[0].limits) == {"memory": 2 * 1024**3}
+    assert pod.spec.priority == 7
+
+
+def test_a_custom_resource_of_a_controller_is_held_to_its_definition() -> None:
+    masts = {"type": "integer", "default": 3, "maximum": 4}
+    schema = {"type": "object", "properties": {"spec": {"type": "object", "properties": {}}}}
+    schema["properties"]["spec"]["properties"]["masts"] = masts  # type: ignore[index]
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
+    names = {"kind": "Ship", "plural": "ships"}
+    definition = decode_object(
+        {
+            "apiVersion": "apiextensions.k8s.io/v1",
+            "kind": "CustomResourceDefinition",
+            "metadata": {"name": "ships.sea.example.com"},
+            "spec": {
+                "group": "sea.example.com",
+                "scope": "Namespaced",
+                "names": names,
+                "versions": [version],
+            },
+        }
+    )
+    store, mint, made = handle(Store(), Mint(), Create(definition), 0)
+    assert made.ok
+    for spec, code in (({"oars": 2}, 201), ({"masts": 5}, 422)):
+        ship = decode_object(
+            {"apiVersion": "sea.example.com/v1", "kind": "Ship", "spec": spec}
+            | {"metadata": {"name": f"ship-{code}"}},
+            undefined=True,
+        )
+        store, mint, answer = handle(store, mint, Create(ship), 0)
+        assert answer.code == code
+        if answer.ok:
+            assert isinstance(answer.obj, CustomResource)
+            assert thaw(answer.obj.spec) == {"masts": 3}

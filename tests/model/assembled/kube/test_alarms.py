@@ -1,0 +1,20 @@
+"""Runs of the clean model that have once broken an invariant, by its fault or by the model's."""
+
+from pathlib import Path
+
+import pytest
+
+from wavetank.core.traces.replay import replay
+from wavetank.core.traces.trace_file import read_trace
+
+ALARMS = sorted((Path(__file__).parent / "alarms").glob("*.json"))
+
+
+@pytest.mark.parametrize("path", ALARMS, ids=lambda path: path.stem)
+def test_it_holds(path: Path) -> None:
+    assert replay(read_trace(path)).outcome == "holds"
+
+
+def test_an_autoscaler_that_flaps_as_the_real_one_does_is_told() -> None:
+    """A new pod takes load before its cpu counts; without a window it is taken away again."""
+    assert replay(read_trace(Path(__file__).parent / "an_autoscaler_flaps.json")).outcome == "same"

@@ -1,0 +1,107 @@
+"""`wavetank confirm`: its verdicts, mostly with scripted runs in place of real programs."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.core.support.real_programs import control_plane
+from tests.paths import ROOT
+from wavetank.cli import main
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace_file import read_trace
+
+pytest.importorskip("h11", reason="pip install h11")
+
+from wavetank.programs.kubernetes import confirm as module
+from wavetank.programs.kubernetes.confirm import Verdict, confirm
+from wavetank.programs.kubernetes.releases import Release
+
+ABSENT = Release(Path("absent"), "1.34.3", Path("absent"), Path("absent"))
+
+
+def path_of(name):
+    return min((ROOT / "traces").glob(f"{name}-*.json"))
+
+
+def script_real_runs(monkeypatch, *, violates, control_violates=False, requests=1):
+    original = module._Judge._run
+
+    def run(judge, schedule, control=None, *, is_real=True):
+        if not is_real:
+            return original(judge, schedule, control, is_real=False)
+        is_violated = control_violates if control else violates
+        return module._Result(("seen",) * is_violated, [], requests)
+
+    monkeypatch.setattr(module._Judge, "_run", run)
+
+
+@pytest.mark.parametrize(
+    ("runs", "verdict", "reason"),
+    [
+        ({"violates": True}, Verdict.CONFIRMED, "not in a control run without faults and lags"),
+        ({"violates": False}, Verdict.NOT_REPRODUCED, "does not refute the trace"),
+        ({"violates": True, "control_violates": True}, Verdict.CANNOT_BE_JUDGED, "shows the same"),
+        ({"violates": True, "requests": 0}, Verdict.CANNOT_BE_JUDGED, "sent no request"),
+    ],
+)
+def test_a_confirmation_needs_a_clean_control_and_a_request(monkeypatch, runs, verdict, reason):
+    script_real_runs(monkeypatch, **runs)
+    result = confirm(read_trace(path_of("kube-D1")), ABSENT)
+    assert (result.verdict, result.components) == (verdict, ("daemonset-controller",))
+    assert reason in result.reason
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [
+        ("raft-R1", "no Kubernetes components"),
+        ("full-E1", "replicated etcd"),
+        ("kube-A3", "in no controller or scheduler"),
+        ("kube-H15", "about the kubelet"),
+        ("kube-D2", "still busy"),
+    ],
+)
+def test_what_no_real_program_can_decide_cannot_be_judged(name, reason):
+    result = confirm(read_trace(path_of(name)), ABSENT)
+    assert result.verdict is Verdict.CANNOT_BE_JUDGED
+    assert reason in result.reason
+
+
+def test_an_unknown_component_is_bad_input():
+    with pytest.raises(BadInput, match=r"choose from: .*daemonset-controller"):
+        confirm(read_trace(path_of("kube-D1")), ABSENT, components=["daemonset"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "verdict", "code"), [("kube-B9", "confirmed", 1), ("kube-I1", "not reproduced", 3)]
+)
+def test_real_binaries_show_an_anomaly_but_no_fixed_bug(capsys, name, verdict, code):
+    real = ["--real", str(control_plane()), "--repeats", "1", "--format", "json"]
+    assert main(["confirm", str(path_of(name)), *real]) == code
+    assert json.loads(capsys.readouterr().out)["verdict"] == verdict
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "shows", "reason"),
+    [
+        ("C11", lambda schedule, nth: schedule.has_gate, "gate MaxUnavailableStatefulSet=true"),
+        ("G6", lambda schedule, nth: nth == 5, "is violated"),
+    ],
+)
+def test_a_gate_or_a_further_pass_gets_its_own_control_run(monkeypatch, name, shows, reason):
+    original, runs, controls = module._Judge._run, [], []
+
+    def run(judge, schedule, control=None, *, is_real=True):
+        if not is_real:
+            return original(judge, schedule, control, is_real=False)
+        (controls if control else runs).append(schedule)
+        return module._Result(("seen",) * (not control and shows(schedule, len(runs))), [], 1)
+
+    monkeypatch.setattr(module._Judge, "_run", run)
+    result = confirm(read_trace(path_of(f"kube-{name}")), ABSENT, repeats=1)
+    assert result.verdict is Verdict.CONFIRMED and reason in result.reason
+    assert len(controls) > 1 and controls[-1] == runs[-1].for_control

@@ -1,0 +1,168 @@
+"""``wavetank hunt --real``, with the real binaries and with scripts that fail in their place."""
+
+import json
+from collections import Counter
+
+import pytest
+
+from tests.core.support.real_programs import control_plane, slow
+from wavetank.cli import main
+
+pytest.importorskip("h11", reason="pip install h11")
+
+from wavetank.programs.kubernetes import component
+from wavetank.programs.kubernetes.findings import Cause
+from wavetank.programs.kubernetes.hunt import Tally
+
+pytestmark = pytest.mark.slow
+
+ONE_RUN = "--runs", "1", "--jobs", "1", "--components", "deployment-controller"
+
+MANIFEST = """
+apiVersion: apps/v1
+kind: ReplicaSet
+metadata: {name: shop}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: shop}}
+  template:
+    metadata: {labels: {app: shop}}
+    spec: {containers: [{name: shop, image: "shop:1"}]}
+"""
+
+CLAIM = """
+from wavetank import always
+
+@always("kube")
+def at_most_one_pod(state):
+    assert len(state.objects("Pod")) < 2
+"""
+
+
+@pytest.fixture
+def fake_release(tmp_path, monkeypatch):
+    """Return a function that writes programs which run a shell command."""
+    monkeypatch.chdir(tmp_path)
+
+    def write(command):
+        for name in ("kube-controller-manager", "kube-scheduler"):
+            script = f'#!/bin/sh\n[ "$1" = --version ] && exec echo Kubernetes v1.34.3\n{command}\n'
+            (tmp_path / name).write_text(script)
+            (tmp_path / name).chmod(0o755)
+        return str(tmp_path)
+
+    return write
+
+
+def test_a_crash_is_a_finding_whose_trace_replays(fake_release, tmp_path, capsys):
+    folder = fake_release("echo 'panic: runtime error: integer divide by zero' >&2; exit 2")
+    assert main(["hunt", "--real", folder, *ONE_RUN]) == 1
+    output = capsys.readouterr().out
+    assert "crashes: runtime error: integer divide by zero" in output
+    assert "Repeats: 5 of 5 runs on 1.34.3" in output
+    (trace,) = (tmp_path / "traces").iterdir()
+    assert main(["replay", str(trace)]) == 1
+    assert main(["shrink", str(trace)]) == 2
+    assert "wavetank confirm" in capsys.readouterr().err
+
+
+def test_a_program_that_computes_forever_hangs(fake_release, monkeypatch, capsys):
+    monkeypatch.setattr(component, "HANG_CPU_SECONDS", 0.05)
+    monkeypatch.setattr(component, "WATCHED_AFTER_SECONDS", 0)
+    monkeypatch.setattr("wavetank.programs.kubernetes.findings.MAX_SHRINK_PLAYS", 0)
+    assert main(["hunt", "--real", fake_release("while :; do :; done"), *ONE_RUN]) == 1
+    assert "the real deployment-controller hangs" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("command", "reason"),
+    [("echo 'unknown flag' >&2; exit 1", "unknown flag"), ("exec sleep 60", "in real time")],
+)
+def test_a_program_that_never_works_is_undecided(
+    fake_release, monkeypatch, capsys, command, reason
+):
+    monkeypatch.setattr("wavetank.programs.kubernetes.hunt.MAX_FUTILE_TRIALS", 1)
+    assert main(["hunt", "--real", fake_release(command), *ONE_RUN]) == 3
+    output = capsys.readouterr().out
+    assert "Nothing was checked" in output
+    assert reason in output
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        (["--components", "job-controler"], "did you mean 'job-controller'"),
+        (["--defect", "B2"], "--real cannot be combined with --defect"),
+        (["--model", "raft"], "needs the kube model"),
+        (["--invariant", "reference"], "cannot judge a real program"),
+        (["--real", ".", "--real", "."], "one folder, or two"),
+    ],
+)
+def test_bad_options_are_rejected(fake_release, capsys, words, message):
+    assert main(["hunt", "--real", fake_release("exit 1"), *words]) == 2
+    assert message in capsys.readouterr().err
+
+
+def test_an_alarm_without_a_finding_did_not_repeat():
+    cause, total = Cause("1.34.3", "claim"), Tally()
+    total.add(Tally(seeds=2, alarms=Counter({cause: 1})))
+    assert (total.judged, total.unrepeated) == (2, {cause: 1})
+
+
+def test_a_pass_says_what_it_covered(wavetank):
+    folder = str(control_plane())
+    name = "statefulset-controller"  # it has no known defect that the first seed could show
+    done = wavetank("hunt", "--real", folder, folder, *ONE_RUN[:-1], name, "--format", "json")
+    result = json.loads(done.stdout)
+    assert (done.returncode, result["runs"], result["counterexamples"]) == (0, 1, [])
+    assert result["components"][name]["requests"] > 0
+
+
+def test_workers_find_shrink_and_save_a_users_false_claim(wavetank, tmp_path):
+    (tmp_path / "shop.yaml").write_text(MANIFEST)
+    (tmp_path / "claim.py").write_text(CLAIM)
+    words = (
+        "--runs",
+        "1",
+        "--jobs",
+        "2",
+        "--components",
+        "replicaset-controller",
+        "--format",
+        "json",
+    )
+    done = wavetank(
+        "hunt", "--real", str(control_plane()), "shop.yaml", "--with", "claim.py", *words
+    )
+    (found,) = json.loads(done.stdout)["counterexamples"]
+    assert (done.returncode, found["invariant"], found["scenario"]) == (1, "at_most_one_pod", [])
+    assert [each.name for each in (tmp_path / "traces").iterdir()] == [found["saved"][7:]]
+    assert wavetank("replay", found["saved"], "--with", "claim.py").returncode == 1
+
+
+@slow
+def test_a_dask_worker_finds_a_users_false_claim(tmp_path, monkeypatch, capsys):
+    distributed = pytest.importorskip("distributed")
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "shop.yaml").write_text(MANIFEST)
+    (tmp_path / "claim.py").write_text(CLAIM)
+    with distributed.LocalCluster(
+        n_workers=1,
+        threads_per_worker=1,
+        host="127.0.0.1",
+        dashboard_address=None,
+        scheduler_kwargs={"dashboard_address": "127.0.0.1:0"},
+    ) as cluster:
+        words = [
+            "shop.yaml",
+            "--with",
+            "claim.py",
+            "--runs",
+            "1",
+            "--components",
+            "replicaset-controller",
+        ]
+        real = "--real", str(control_plane()), "--dask", cluster.scheduler_address
+        assert main(["hunt", *words, *real]) == 1
+    assert "at_most_one_pod" in capsys.readouterr().out
+    assert len(list((tmp_path / "traces").iterdir())) == 1

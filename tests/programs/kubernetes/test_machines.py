@@ -1,0 +1,120 @@
+"""A user's `KubeMachine` with real components: `--tank-real`, `--tank-confirm` and `confirm`."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.core.support.real_programs import control_plane
+from tests.paths import ROOT
+
+pytest.importorskip("h11", reason="pip install h11")
+
+from wavetank.programs.kubernetes import machine_test
+from wavetank.programs.kubernetes.releases import Release
+from wavetank.stateful import KubeMachine
+from wavetank.stateful.statistics import NothingTested, take_totals
+
+pytestmark = pytest.mark.slow
+
+HELPERS = """
+from hypothesis import settings
+from hypothesis.stateful import invariant, rule
+from wavetank.stateful import KubeMachine, RaftMachine
+
+class Scaling(KubeMachine):
+    manifests = "k8s/"
+    start_converged = True
+    faults = {"lose_answer": 1}
+    user_operations = ["cordon", "uncordon"]
+    wanted = 2
+
+    @rule()
+    def grow(self):
+        self.wanted = 3
+        self.kubectl.scale("web", 3)
+        self.run_for(30)
+        assert self.converge()
+
+    def teardown(self):
+        assert len(self.state.ready_pods("web")) == LAST
+
+TestScaling = Scaling.TestCase
+TestScaling.settings = settings(max_examples=1, deadline=None)
+TestRaft = RaftMachine.TestCase
+TestRaft.settings = settings(max_examples=1, stateful_step_count=3, deadline=None)
+"""
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    """The README's manifest and machine."""
+    readme = (ROOT / "README.md").read_text()
+    (tmp_path / "k8s").mkdir()
+    for name in ("k8s/web.yaml", "test_shop.py"):
+        (tmp_path / name).write_text(re.search(rf"# {name}\n(.*?)```", readme, re.DOTALL)[1])
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+def run(*words):
+    command = [sys.executable, "-m", *map(str, words)]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    return done.returncode, done.stdout + done.stderr
+
+
+def test_a_real_counterexample_replays_until_the_manifests_change(project):
+    code, output = run("pytest", "--tank-real", control_plane())
+    assert code == 1, output
+    assert "web_is_available is violated" in output
+    (trace,) = project.glob("traces/*.json")
+    assert "still violated" in run("wavetank", "replay", trace, "--with", "test_shop.py")[1]
+    manifest = project / "k8s/web.yaml"
+    manifest.write_text(manifest.read_text().replace("Recreate", "RollingUpdate"))
+    assert "the manifests have changed" in run("pytest", "traces")[1]
+
+
+def test_a_pass_says_what_was_real_and_what_was_tried(project):
+    (project / "test_shop.py").write_text(HELPERS.replace("LAST", "self.wanted"))
+    code, output = run("pytest", "--tank-real", control_plane())
+    assert code == 0, output
+    assert re.search(r"real components of Kubernetes 1\.\d+.* deployment-controller [1-9]", output)
+    for name in ("grow", "lose_answer", "uncordon"):
+        assert re.search(rf": .*{name} [1-9]", output), output
+    assert "RaftMachine (raft)" in output
+
+
+def test_a_failure_in_teardown_after_waits_replays_without_binaries(project):
+    (project / "test_shop.py").write_text(HELPERS.replace("LAST", "2"))
+    output = run("pytest", "-k", "Scaling", "--tank-real", control_plane())[1]
+    assert "teardown is violated" in output
+    (trace,) = project.glob("traces/*.json")
+    assert "still violated" in run("wavetank", "replay", trace, "--with", "test_shop.py")[1]
+
+
+def test_a_counterexample_of_a_machines_own_invariant_is_confirmed(project):
+    output = run("pytest", "--tank-confirm", control_plane())[1]
+    assert re.search(r"^confirmed on Kubernetes .*\n.*\n.*not in a control run", output, re.M)
+    (trace,) = project.glob("traces/*.json")
+    options = "--with", "test_shop.py", "--real", control_plane(), "--repeats", "1"
+    code, output = run("wavetank", "confirm", trace, *options)
+    assert (code, "confirmed on Kubernetes" in output) == (1, True), output
+
+
+def test_a_machine_without_a_real_request_does_not_pass(monkeypatch):
+    class Idle(KubeMachine):
+        start_converged, faults, user_operations = True, {}, ()
+
+    monkeypatch.setattr(machine_test, "replaceable_components", lambda model, config: ())
+    with pytest.raises(NothingTested, match="sent no request"):
+        machine_test.run_machine(Idle, Release(Path(), "1.34.3", Path(), Path()), 0, 0)
+    take_totals()
+
+
+@pytest.mark.parametrize("option", ["--tank-real", "--tank-confirm"])
+def test_a_folder_without_binaries_is_a_usage_error(project, option):
+    code, output = run("pytest", option, "k8s")
+    assert code == pytest.ExitCode.USAGE_ERROR
+    assert f"{option}: k8s has no kube-controller-manager" in output

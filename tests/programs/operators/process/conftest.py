@@ -1,0 +1,27 @@
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.core.support.real_programs import program
+from wavetank.cli import operator_process
+
+
+@pytest.fixture(autouse=True)
+def keep_the_network(monkeypatch):
+    """Without privileges, a hunt in this process would take the network from all later tests."""
+    if os.geteuid():
+        monkeypatch.setattr(operator_process, "_isolate", lambda: False)
+
+
+@pytest.fixture(scope="session")
+def timed_operator(tmp_path_factory):
+    """The path of the compiled ``timed_operator.go``."""
+    binary = str(tmp_path_factory.mktemp("go") / "timed")
+    source = Path(__file__).with_name("timed_operator.go")
+    flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"]
+    environment = os.environ | {"CGO_ENABLED": "0", "GOTOOLCHAIN": "local"}
+    command = [program("go"), "build", *flags, "-o", binary, source]
+    subprocess.run(command, env=environment, check=True)
+    return binary

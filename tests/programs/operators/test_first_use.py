@@ -1,0 +1,129 @@
+"""What a hunt says when the manifests are incomplete, and how it treats the operator's output."""
+
+import pytest
+
+from tests.programs.operators.support import (
+    EXAMPLES,
+    after_creation,
+    hunt_for,
+    operator_file,
+    story_of,
+)
+from wavetank.cli import main
+from wavetank.cli.operator import print_timeline
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.operators.plan import OperatorPlan
+
+RESTS = "operator_eventually_stops_writing"
+
+KOPF_LIKE = """
+def note(site, **metadata):
+    ask("PATCH", f"{SITES}/{site['metadata']['name']}", {"metadata": metadata})
+
+def retry_later(site):
+    note(site, annotations={"kopf.zalando.org/create": str(time.time())})
+"""
+
+
+def retrying(request):
+    return f"""{KOPF_LIKE}
+def reconcile(site):
+    if ask{request}["code"] == 404:
+        retry_later(site)
+"""
+
+
+def run_hunt(operator, *options):
+    return main(["hunt", "--operator", str(operator), str(EXAMPLES), *options, "--no-save"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("sent", "name"),
+    [
+        (("GET", "/api/v1/namespaces/default/secrets/login"), "Secret default/login"),
+        (("POST", "/api/v1/namespaces/a/secrets", {"metadata": {"name": "b"}}), "Namespace a"),
+        (
+            ("POST", "/apis/serving.example.com/v1/namespaces/default/services", {"a": 1}),
+            "CustomResourceDefinition services.serving.example.com",
+        ),
+    ],
+)
+def test_retries_for_an_object_that_the_manifests_lack_are_no_violation(tmp_path, sent, name):
+    with pytest.raises(BadInput, match=f"does not find {name}; add what it needs"):
+        after_creation(hunt_for(tmp_path, retrying(sent)))
+
+
+@pytest.mark.slow
+def test_such_retries_are_a_violation_on_request(tmp_path):
+    hunt = hunt_for(tmp_path, retrying(("GET", "/api/v1/nodes/none")), invariants=[RESTS])
+    assert after_creation(hunt).tank.broken == (RESTS,)
+
+
+@pytest.mark.slow
+def test_an_optional_object_does_not_excuse_other_writes(tmp_path):
+    source = f"""{KOPF_LIKE}
+def reconcile(site):
+    ask("GET", f"{{MAPS}}/optional")
+    note(site, labels={{"seen": str(int(time.time()))}})
+"""
+    assert after_creation(hunt_for(tmp_path, source)).tank.broken == (RESTS,)
+
+
+@pytest.mark.slow
+def test_a_pass_names_what_never_existed(tmp_path, capsys, monkeypatch):
+    source = """
+    def reconcile(site):
+        ask("GET", f"{SECRETS}/optional")
+        if ask("GET", f"{MAPS}/own")["code"] == 404:
+            ask("POST", MAPS, child(site, "own"))
+    """
+    monkeypatch.chdir(tmp_path)
+    assert run_hunt(operator_file(tmp_path, source).stem, "--steps", "1") == 0
+    assert "did not find Secret default/optional; code" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+def test_an_operator_that_only_keeps_books_does_not_pass(tmp_path, capsys):
+    source = f"""{KOPF_LIKE}
+def reconcile(site):
+    is_gone = "deletionTimestamp" in site["metadata"]
+    note(site, finalizers=[] if is_gone else ["kopf.zalando.org/KopfFinalizerMarker"])
+"""
+    assert run_hunt(operator_file(tmp_path, source), "--steps", "1") == 3
+    assert "there was nothing to compare" in capsys.readouterr().out
+    hunt = hunt_for(tmp_path, source)
+    outcome = hunt.run(OperatorPlan(0, hunt.user.lifecycle()), ())
+    assert any(line.endswith("the last finalizer is removed") for line in story_of(outcome))
+
+
+@pytest.mark.slow
+def test_output_is_shown_only_for_the_counterexample(tmp_path, capfd):
+    source = """
+    print("starting up")
+
+    def reconcile(site):
+        ask("DELETE", f"{SECRETS}/given")
+    """
+    given = tmp_path / "given.yaml"
+    given.write_text("{apiVersion: v1, kind: Secret, metadata: {name: given}}")
+    for options, count in (((), 0), (("--verbose",), 1)):
+        assert run_hunt(operator_file(tmp_path, source), str(given), *options) == 1
+        assert "".join(capfd.readouterr()).count("starting up") == count
+
+
+@pytest.mark.slow
+def test_a_package_with_the_name_of_a_standard_module_is_explained(tmp_path, capsys, monkeypatch):
+    (tmp_path / "selectors.py").write_text("raise SystemExit(9)")  # must not be imported
+    monkeypatch.chdir(tmp_path)
+    (package := tmp_path / "operator").mkdir()
+    (package / "__init__.py").touch()
+    (package / "main.py").write_text("from . import handlers")
+    assert run_hunt(package / "main.py") == 2
+    assert "cannot import the folder 'operator' as a package" in capsys.readouterr().err
+
+
+def test_a_retry_loop_is_printed_once(capsys):
+    print_timeline(list(enumerate(["start", *["try", "fail"] * 5, "end", "end"])))
+    lines = [line.partition(" s  ")[2] for line in capsys.readouterr().out.splitlines()]
+    assert lines == ["start", "try", "fail", "(the last 2 lines repeat 4 more times)", "end", "end"]

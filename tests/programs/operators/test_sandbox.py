@@ -1,0 +1,221 @@
+"""The operator's process: fresh at each start, on simulated time, and without a network."""
+
+import os
+import socket
+import sys
+from textwrap import dedent
+
+import pytest
+
+from tests.programs.operators.support import MAPS, after_creation, hunt_for, on_write, story_of
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.serve.fault_schedule import FaultSchedule
+from wavetank.search.hunts.budget import Budget
+
+PUBLISH = """
+def reconcile(site):
+    if "status" not in site:
+        set_status(site, result=probe())
+"""
+
+
+def result_of(outcome):
+    return outcome.tank.session.plane.objects("Website.example.com")[0].status["result"]
+
+
+@pytest.fixture
+def listener():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.setblocking(False)
+        yield server
+
+
+ATTEMPTS = """
+import _socket, ctypes, socket, struct, subprocess
+
+def outcome(attempt):
+    try:
+        attempt()
+    except OSError:
+        return "blocked"
+    return "allowed"
+
+def in_thread():
+    results = []
+    work = lambda: results.append(outcome(lambda: asyncio.run(asyncio.open_connection(*ADDRESS))))
+    thread = threading.Thread(target=work)
+    thread.start()
+    thread.join()
+    return results[0]
+
+def from_c():
+    raw = _socket.socket()
+    address = struct.pack("H", socket.AF_INET) + struct.pack("!H4B8x", ADDRESS[1], 127, 0, 0, 1)
+    if ctypes.CDLL(None).connect(raw.fileno(), address, len(address)):
+        raise OSError
+
+def probe():
+    program = f"import socket; socket.create_connection({ADDRESS})"
+    return {
+        "client": outcome(lambda: socket.create_connection(ADDRESS)),
+        "thread": in_thread(),
+        "raw": outcome(lambda: _socket.socket().connect(ADDRESS)),
+        "datagram": outcome(lambda: socket.socket(type=socket.SOCK_DGRAM).sendto(b"x", ADDRESS)),
+        "resolver": outcome(lambda: _socket.getaddrinfo(*ADDRESS)),
+        "process": outcome(lambda: subprocess.run([sys.executable, "-c", program])),
+        "c": outcome(from_c) if HAS_SECCOMP else "blocked",
+    }
+"""
+
+
+@pytest.mark.slow
+def test_no_real_socket_is_reached_and_the_report_says_so(tmp_path, listener):
+    address = listener.getsockname()
+    has_seccomp = sys.platform == "linux" and os.uname().machine in ("x86_64", "aarch64")
+    source = f"ADDRESS, HAS_SECCOMP = {address}, {has_seccomp}\n{ATTEMPTS}{PUBLISH}"
+    outcome = after_creation(hunt_for(tmp_path, source))
+    assert [name for name, each in result_of(outcome).items() if each != "blocked"] == []
+    with pytest.raises(BlockingIOError):
+        listener.accept()
+    told = f"the operator tries to connect to 127.0.0.1:{address[1]}, which is blocked"
+    assert told in story_of(outcome)
+
+
+@pytest.mark.slow
+def test_an_operator_that_waits_for_a_blocked_connection_is_undecided(tmp_path, listener):
+    source = f"""
+    import socket
+
+    def reconcile(site):
+        if socket.socket().connect_ex({listener.getsockname()}):
+            ask("POST", MAPS, child(site, f"attempt-{{int(time.time())}}"))
+    """
+    result = hunt_for(tmp_path, source).go(Budget(steps=1), 0)
+    assert (result.found, result.undecided, len(result.refused)) == (None, 1, 1)
+
+
+def test_time_stands_still_while_a_thread_works_and_passes_while_it_sleeps(tmp_path):
+    source = """
+import hashlib, queue
+
+def probe():
+    began, done = time.monotonic(), queue.Queue()
+
+    def work():
+        hashlib.sha256(bytes(10**7))
+        done.put(time.monotonic() - began)
+        time.sleep(36)
+        done.put(time.monotonic() - began)
+
+    threading.Thread(target=work).start()
+    return [round(1000 * done.get(timeout=60)) for _ in range(2)]
+"""
+    assert result_of(after_creation(hunt_for(tmp_path, source + PUBLISH))) == (0, 36_000)
+
+
+@pytest.mark.slow
+def test_a_restart_is_a_new_process_that_shows_nothing_of_wavetank(tmp_path):
+    source = """
+    import fractions
+
+    assert not hasattr(fractions, "registered"), "library state survived"
+    fractions.registered = True
+    assert not {"unittest", "pytest", "wavetank"} & set(sys.modules)
+
+    def reconcile(site):
+        ask("POST", MAPS, child(site, "settings"))
+    """
+    outcome = after_creation(hunt_for(tmp_path, source), on_write(f"POST {MAPS}", "killed"))
+    assert (len(outcome.oddities), outcome.ended, outcome.tank.broken) == (1, (), ())
+    assert "the operator creates ConfigMap default/settings and gets HTTP 409" in story_of(outcome)
+
+
+@pytest.mark.slow
+def test_a_script_that_serves_metrics_and_expects_to_be_in_a_pod_runs(tmp_path):
+    source = """
+    from http.server import BaseHTTPRequestHandler, HTTPServer
+
+    def reconcile(site):
+        with open("/var/run/secrets/kubernetes.io/serviceaccount/namespace") as file:
+            set_status(site, result=file.read())
+
+    if __name__ == "__main__":
+        server = HTTPServer(("127.0.0.1", 0), BaseHTTPRequestHandler)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        main()
+    """
+    outcome = after_creation(hunt_for(tmp_path, source))
+    assert (result_of(outcome), outcome.tank.refused) == ("default", {})
+
+
+@pytest.mark.slow
+def test_a_library_is_imported_once_with_the_environment_that_the_operator_set(
+    tmp_path, monkeypatch
+):
+    libraries = tmp_path / "site-packages"
+    libraries.mkdir()
+    (libraries / "tuned.py").write_text("import os\nMODE, PID = os.environ['MODE'], os.getpid()")
+    monkeypatch.setenv("PYTHONPATH", str(libraries), prepend=os.pathsep)
+    source = """
+import os
+
+assert "MODE" not in os.environ
+os.environ["MODE"] = "fast"
+import tuned
+
+def probe():
+    return [tuned.MODE, tuned.PID == os.getppid()]
+"""
+    hunt = hunt_for(tmp_path, source + PUBLISH)
+    assert result_of(after_creation(hunt)) == ("fast", False)
+    assert result_of(after_creation(hunt, on_write("no request", "lost"))) == ("fast", True)
+
+
+def _load(tmp_path, source):
+    """Return the outcome of a run of this whole program."""
+    hunt = hunt_for(tmp_path, "")
+    (tmp_path / "my_operator.py").write_text(dedent(source))
+    return hunt.runner.run(hunt.config, (), FaultSchedule(given=()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("registry", "entry_point"),
+    [("kopf.OperatorRegistry()", "the __main__ block"), ("None", "kopf's default registry")],
+)
+def test_a_stray_kopf_handler_does_not_replace_a_program(tmp_path, registry, entry_point):
+    (tmp_path / "kopf.py").write_text(
+        "import asyncio\nfrom unittest.mock import Mock\n"
+        "get_default_registry = OperatorRegistry = Mock\n"
+        "async def operator(**_): await asyncio.sleep(9999)"
+    )
+    source = f"""
+    import kopf, time
+    registry = {registry}
+    if __name__ == "__main__":
+        time.sleep(9999)
+    """
+    assert entry_point in _load(tmp_path, source).entry_point
+
+
+@pytest.mark.slow
+def test_uvloop_and_select_run_on_simulated_time(tmp_path, monkeypatch):
+    (tmp_path / "uvloop.py").write_text("raise ImportError('the real one')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    source = """
+    import asyncio, os, select, time, uvloop
+    def main():
+        uvloop.run(asyncio.sleep(50))
+        select.select([os.pipe()[0]], [], [], 50)
+        print(round(time.monotonic() - began))
+        time.sleep(9999)
+    began = time.monotonic()
+    """
+    assert _load(tmp_path, source).output == ("100",)
+
+
+@pytest.mark.slow
+def test_an_operator_that_blocks_outside_the_scheduler_is_reported(tmp_path, monkeypatch):
+    monkeypatch.setattr("wavetank.programs.operators.fork_server.MAX_BLOCKED_S", 0.2)
+    with pytest.raises(BadInput, match=r"is blocked at \S*my_operator\.py:3 in a call that is not"):
+        _load(tmp_path, "import os\ndef main():\n    os.read(os.pipe()[0], 1)")

@@ -1,0 +1,131 @@
+"""Whatever comes in over HTTP gets a Status, or the connection is closed; nothing hangs."""
+
+import json
+import socket
+from typing import Any
+
+import pytest
+
+from tests.clock import HANG_SECONDS
+from wavetank.programs.serve import Cluster
+
+PODS = "/api/v1/namespaces/default/pods"
+
+
+def sent(cluster: Cluster, data: bytes) -> bytes:
+    """What the server says to these bytes, until it closes the connection or has nothing more."""
+    host, _, port = cluster.url.removeprefix("http://").partition(":")
+    with socket.create_connection((host, int(port)), timeout=HANG_SECONDS) as connection:
+        connection.sendall(data)
+        connection.shutdown(socket.SHUT_WR)
+        parts = []
+        while part := connection.recv(65536):
+            parts.append(part)
+    return b"".join(parts)
+
+
+def asked(
+    cluster: Cluster, method: str, path: str, body: bytes = b"", kind: str = "application/json"
+) -> tuple[int, Any]:
+    """Code and data of the answer to one request."""
+    head = f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {kind}\r\n"
+    said = sent(cluster, f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
+    top, _, content = said.partition(b"\r\n\r\n")
+    return int(top.split()[1]), json.loads(content)
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "code", "reason"),
+    [
+        ("BREW", PODS, 405, "MethodNotAllowed"),
+        ("POST", "/version", 405, "MethodNotAllowed"),
+        ("GET", "/api/v1/nosuchthing", 404, "NotFound"),
+        ("GET", "/apis/no.such.group/v1/things", 404, "NotFound"),
+        ("GET", "//../../etc/passwd", 404, "NotFound"),
+        ("GET", f"{PODS}/web/log", 501, "NotImplemented"),
+        ("GET", f"{PODS}?labelSelector=(((", 400, "BadRequest"),
+        ("GET", f"{PODS}?limit=x", 400, "BadRequest"),
+        ("GET", f"{PODS}?watch=1&resourceVersionMatch=x", 422, "Invalid"),
+        ("DELETE", f"{PODS}/nobody", 404, "NotFound"),
+    ],
+)
+def test_what_makes_no_sense_is_refused_with_a_reason(
+    cluster: Cluster, method: str, path: str, code: int, reason: str
+) -> None:
+    found, status = asked(cluster, method, path)
+    assert (found, status["kind"], status["reason"]) == (code, "Status", reason)
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        b"",
+        b"{",
+        b"[]",
+        b"null",
+        b"7",
+        b'{"kind": "Pod"}',
+        b'{"apiVersion": "v1", "kind": "Pod", "metadata": 3}',
+        b'{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "\\u0000"}}',
+        b"\xff\xfe",
+        b"\x00\x01",
+        b"[" * 100_000,
+        b'{"a":' * 50_000 + b"1" + b"}" * 50_000,
+        b'{"apiVersion": "v1", "kind": "Pod", "spec": ' + b'{"a":' * 900 + b"1" + b"}" * 901,
+        b"1" * 50_000,
+    ],
+    ids=lambda body: repr(body[:30]),
+)
+def test_a_body_that_is_no_object_is_refused(cluster: Cluster, body: bytes) -> None:
+    code, status = asked(cluster, "POST", PODS, body)
+    assert 400 <= code < 500, status
+    assert status["kind"] == "Status" and status["reason"]
+
+
+def test_half_a_letter_is_read_as_an_unknown_one(cluster: Cluster) -> None:
+    head = b'{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "odd"}, "data": '
+    body = head + rb'{"a": "\ud800 \ud83d\ude00"}}'
+    code, made = asked(cluster, "POST", "/api/v1/namespaces/default/configmaps", body)
+    assert code == 201, made
+    assert made["data"] == {"a": "\ufffd \U0001f600"}
+
+
+def test_a_body_that_is_too_long_is_refused_before_it_is_there(cluster: Cluster) -> None:
+    code, status = asked(cluster, "POST", PODS, b" " * (3 * 1024**2 + 1))
+    assert (code, status["reason"]) == (413, "RequestEntityTooLarge")
+
+
+def test_protobuf_that_is_damaged_or_unknown_says_what_to_send_instead(cluster: Cluster) -> None:
+    for body in (b"", b"k8s\0", b"k8s\0\x0a\xff", b"k8s\0" + b"\xff" * 30):
+        code, status = asked(cluster, "POST", PODS, body, "application/vnd.kubernetes.protobuf")
+        assert code == 415 and "application/json" in status["message"], status
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03" + b"\x00" * 50,  # somebody speaks TLS
+        b"GET / HTTP/9\r\n\r\n",
+        b"nonsense\r\n\r\n",
+        b"GET /" + b"a" * 200_000 + b" HTTP/1.1\r\nHost: localhost\r\n\r\n",
+        b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: -1\r\n\r\n",
+    ],
+    ids=["tls", "version", "nonsense", "long", "length"],
+)
+def test_what_is_no_http_gets_a_status_and_the_connection_ends(
+    cluster: Cluster, data: bytes
+) -> None:
+    said = sent(cluster, data)
+    assert said.startswith(b"HTTP/1.1 4") and b'"kind":"Status"' in said, said[:200]
+
+
+def test_a_request_that_breaks_off_ends_the_connection(cluster: Cluster) -> None:
+    sent(cluster, b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nab")
+    sent(cluster, b"GET / HT")
+    assert asked(cluster, "GET", "/version")[0] == 200
+
+
+def test_a_watch_whose_client_has_left_is_over(cluster: Cluster) -> None:
+    sent(cluster, f"GET {PODS}?watch=1 HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+    cluster.settle()
+    assert cluster.watches == ()

@@ -1,0 +1,87 @@
+"""``--fault-client``, ``--allow-host`` and ``--as-is``."""
+
+import json
+import sys
+from http.client import HTTPConnection
+
+import pytest
+
+from tests.programs.serve.test_access import POD, PODS
+from tests.programs.serve.test_webhooks import MAPS, note
+from wavetank.cli import main
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.serve import serving
+from wavetank.programs.serve.cluster import load_cluster_config
+from wavetank.programs.serve.faults import FaultOptions, parse_fault
+from wavetank.programs.serve.foreign_requests import parse_host, why_foreign
+from wavetank.programs.serve.recorded_session import read_session
+
+SUITE = "manager.test/v0.0.0 (linux/amd64) kubernetes/$Format"
+MANAGER = f"{SUITE}/manager"
+
+
+def code_of(cluster, method, path, body=None, **headers):
+    connection = HTTPConnection(cluster.url.removeprefix("http://"))
+    headers = {name.replace("_", "-"): value for name, value in headers.items()}
+    connection.request(method, path, body and json.dumps(body), headers)
+    code = connection.getresponse().status
+    connection.close()
+    return code
+
+
+def test_faults_spare_other_clients_and_start_up(tmp_path):
+    given = (parse_fault("unavailable:POST"), parse_fault("throttled:GET"))
+    faults = FaultOptions(given=given, client="manager")
+    crds = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+    with serving(controllers="none", time="manual", faults=faults) as cluster:
+        for agent, method, path, body, code in [
+            (SUITE, "POST", MAPS, note("before"), 201),
+            (MANAGER, "GET", MAPS, None, 200),
+            (SUITE, "POST", MAPS, note("a"), 201),
+            (SUITE, "GET", MAPS, None, 200),
+            (MANAGER, "GET", crds, None, 200),
+            (MANAGER, "GET", MAPS, None, 429),
+            (MANAGER, "POST", MAPS, note("b"), 503),
+            (MANAGER, "POST", MAPS, note("b"), 201),
+        ]:
+            assert code_of(cluster, method, path, body, user_agent=agent) == code
+        assert str(cluster.fault_coverage).startswith("faults hit 2 of 3 eligible requests (8 in")
+        cluster.record(tmp_path / "session.json")
+    assert read_session(tmp_path / "session.json").fault_client == "manager"
+
+
+def test_components_that_are_switched_off_do_not_crash():
+    faults = FaultOptions(given=(parse_fault("collector"), parse_fault("node@2")))
+    with serving(controllers="none", faults=faults) as cluster:
+        assert [code_of(cluster, "POST", MAPS, note(name)) for name in "abc"] == [201] * 3
+        assert cluster.fault_coverage.crashes == 0
+
+
+@pytest.mark.slow
+def test_a_suite_whose_manager_is_not_named_is_undecided(capfd):
+    program = (
+        "import json, os, http.client; "
+        "url = json.load(open(os.environ['KUBECONFIG']))['clusters'][0]['cluster']['server']; "
+        "c = http.client.HTTPConnection(url[7:]); c.request('GET', '/api/v1/pods'); c.getresponse()"
+    )
+    assert main(["serve", "--envtest", "--faults", "all", "--", sys.executable, "-c", program]) == 3
+    errors = capfd.readouterr().err
+    assert "0 of 0 eligible requests (1 in all)" in errors and "rest.AddUserAgent" in errors
+
+
+def test_an_allowed_host_is_served_and_no_other():
+    with serving(controllers="none", time="manual", allow_hosts=["Tank.test"]) as cluster:
+        assert code_of(cluster, "GET", MAPS, host="tank.TEST:8443") == 200
+        assert code_of(cluster, "GET", MAPS, host="a.tank.test") == 403
+    assert why_foreign({"host": "tank.test", "origin": "http://b.test"}, "http", ["tank.test"])
+    for name in ("", "*", "tank.test:80", "http://tank.test"):
+        with pytest.raises(BadInput, match="expected a host name"):
+            parse_host(name)
+
+
+def test_as_is_adds_no_objects_and_no_admission():
+    assert {each.kind for each in load_cluster_config((), as_is=True).objects} == {"Namespace"}
+    pod = {**POD, "spec": {**POD["spec"], "serviceAccountName": "absent"}}
+    with serving(time="manual", as_is=True) as cluster:
+        assert code_of(cluster, "POST", PODS, pod) == 201
+        assert code_of(cluster, "GET", MAPS, impersonate_user="bob") == 403

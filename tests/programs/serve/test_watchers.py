@@ -1,0 +1,74 @@
+"""Watches over HTTP: whoever leaves, however that is, takes nothing from the others."""
+
+from __future__ import annotations
+
+import json
+import socket
+import struct
+from collections.abc import Iterator
+from itertools import islice
+from random import Random
+from urllib.request import Request, urlopen
+
+import pytest
+
+from tests.clock import HANG_SECONDS
+from wavetank.programs.serve import Cluster, serving
+
+NOTES = "/api/v1/namespaces/default/configmaps"
+
+
+def write(cluster: Cluster, name: str, size: int = 10) -> None:
+    body = json.dumps({"metadata": {"name": name}, "data": {"text": "x" * size}}).encode()
+    urlopen(Request(cluster.url + NOTES, body, {"Content-Type": "application/json"})).close()
+
+
+class Watcher:
+    """A client that watches all notes."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        host, _, port = cluster.url.removeprefix("http://").partition(":")
+        self.connection = socket.create_connection((host, int(port)), timeout=HANG_SECONDS)
+        head = f"GET {NOTES}?watch=1 HTTP/1.1\r\nHost: localhost\r\nUser-Agent: watcher\r\n\r\n"
+        self.connection.sendall(head.encode())
+        assert self.connection.recv(15) == b"HTTP/1.1 200 OK"
+
+    def die(self) -> None:
+        """The machine of the client is gone: nobody says good-bye."""
+        self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.connection.close()
+
+    def names(self) -> Iterator[str]:
+        """The notes that it hears of, until its watch ends."""
+        with self.connection.makefile("rb") as lines:
+            for line in lines:
+                if line.startswith(b"{") and b"kube-root-ca.crt" not in line:
+                    yield json.loads(line)["object"]["metadata"]["name"]
+
+
+def test_watchers_that_die_while_others_write_leave_nothing_and_take_nothing() -> None:
+    random = Random(7)
+    written = [f"note-{number}" for number in range(10)]
+    with serving(time="manual") as cluster:
+        stays, others = Watcher(cluster), [Watcher(cluster) for _ in range(8)]
+        for name in written:
+            write(cluster, name)
+            if others:
+                others.pop(random.randrange(len(others))).die()
+        write(cluster, "last")
+        assert len(cluster.watches) == 1
+        cluster.end_watches()
+        assert list(stays.names()) == [*written, "last"]
+        assert cluster.watches == ()
+        stays.connection.close()
+
+
+@pytest.mark.slow
+def test_who_does_not_read_is_told_nothing_more_until_then_and_misses_nothing() -> None:
+    written = [f"note-{number}" for number in range(10, 22)]
+    with serving(time="manual") as cluster:
+        slow = Watcher(cluster)
+        for name in written:
+            write(cluster, name, 900_000)  # more than lies on the way between two sockets
+        assert list(islice(slow.names(), len(written))) == written
+        slow.connection.close()

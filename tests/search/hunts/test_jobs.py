@@ -1,0 +1,125 @@
+"""A hunt by several processes finds what the same tasks find one after the other."""
+
+import json
+import os
+import signal
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from wavetank.cli.hunt_report import report_hunt
+from wavetank.search.hunts import parallel
+from wavetank.search.hunts.dask_pool import DaskPool
+from wavetank.search.hunts.hunt import HuntProgress
+from wavetank.search.hunts.parallel import ParallelHunt, plan_round, run_parallel_hunt, run_task
+from wavetank.search.hunts.process_pool import ProcessPool
+from wavetank.search.hunts.request import HuntRequest
+
+WORDS = {"world": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("jobs", ["1", "2"])
+def test_who_does_a_task_makes_no_difference(wavetank: Callable[..., Any], jobs: str) -> None:
+    (task,) = plan_round(ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ())
+    (found,) = run_task(task).traces
+    done = wavetank(
+        *("hunt", "--defect", "R3", "--seed", "7", "--budget", "4000"),
+        *("--jobs", jobs, "--json", "--no-save"),
+    )
+    assert done.returncode == 1, done.stderr
+    (told,) = json.loads(done.stdout)["counterexamples"]
+    assert told["evidence"] == json.loads(found)["evidence"]
+    assert told["steps"] == len(json.loads(found)["actions"])
+
+
+def test_what_has_broken_is_not_asked_again_in_the_next_round() -> None:
+    (task,) = plan_round(
+        ParallelHunt(HuntRequest.of(**WORDS), WORDS),
+        0,
+        ("raft_match_index_is_durable_on_follower",),
+    )
+    traces = run_task(task).traces
+    assert "raft_match_index_is_durable_on_follower" not in {
+        json.loads(each)["invariant"] for each in traces
+    }
+
+
+def test_tasks_share_the_steps_of_the_budget() -> None:
+    whole = ParallelHunt(HuntRequest.of(**{**WORDS, "budget": "50000"}), WORDS)
+    tasks = list(plan_round(whole, 0, ()))
+    assert [task.words["budget"] for task in tasks] == ["20000", "20000", "10000"]
+    assert len({task.words["seed"] for task in tasks}) == 3
+
+
+@pytest.mark.slow
+def test_what_a_task_finds_is_told_before_it_ends() -> None:
+    whole = ParallelHunt(HuntRequest.of(**WORDS), WORDS, findings_max=9)
+
+    def interrupt(now: HuntProgress) -> None:
+        if now.found is not None and not steps:
+            steps.append(now.steps)
+            raise KeyboardInterrupt
+
+    class Mute(ProcessPool):
+        def stop(self) -> Any:
+            return ()
+
+    steps: list[int] = []
+    assert run_parallel_hunt(Mute(1), whole, interrupt).traces
+    assert steps == [0]
+
+
+def test_a_finding_is_told_before_it_is_shrunk() -> None:
+    told: list[HuntProgress] = []
+    (trace,) = HuntRequest.of(**WORDS).carry_out(1, told.append).traces
+    raw, shrunk = (each for each in told if each.found is not None)
+    assert (raw.is_raw, shrunk.is_raw, shrunk.found) == (True, False, trace)
+    assert not any(each.doing.startswith("shrinking") for each in told[: told.index(raw)])
+
+
+def test_a_hunt_without_a_run_is_undecided() -> None:
+    class Idle(ProcessPool):
+        def wait(self, seconds: float) -> None:
+            return None
+
+    words = {"budget": "0.01s"}
+    assert (
+        report_hunt(
+            run_parallel_hunt(Idle(1), ParallelHunt(HuntRequest.of(**words), words)),
+            None,
+            as_json=False,
+        )
+        == 3
+    )
+
+
+@pytest.mark.slow
+def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    distributed = pytest.importorskip("distributed")
+    monkeypatch.setattr(parallel, "MAX_TASK_STEPS", 40)
+    words = {
+        "defect": "R26",
+        "invariant": "raft_pre_vote_keeps_term_and_vote",
+        "budget": "80",
+        "samples": 99,
+    }
+    whole = ParallelHunt(HuntRequest.of(**words), words)
+    alone = [run_task(task).result for task in plan_round(whole, 0, ())]
+    with distributed.LocalCluster(
+        n_workers=1,
+        threads_per_worker=1,
+        dashboard_address=None,
+        scheduler_kwargs={"dashboard_address": "127.0.0.1:0"},
+    ) as cluster:
+        doomed = [cluster.workers[0].pid]
+
+        def kill_one(now: HuntProgress) -> None:
+            if now.steps and doomed:
+                os.kill(doomed.pop(), signal.SIGKILL)
+
+        result = run_parallel_hunt(DaskPool(cluster.scheduler_address), whole, kill_one)
+    assert not doomed
+    assert result.steps == sum(part.steps for part in alone)
+    assert result.causes[0].times == sum(part.counts[0][1] for part in alone)

@@ -1,0 +1,75 @@
+"""``wavetank bench defects``: what counts as found, and what is kept."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from wavetank.core.support.errors import BadInput
+from wavetank.search.hunts.kill_table import DetectionCache, DetectionResult, summarize_detections
+
+QUICKLY = ("--seeds", "2", "--budget", "3000", "--no-shrink")
+
+TOO_STRICT = '''
+from wavetank.own import always
+
+@always("raft", source="a misunderstanding")
+def nobody_stands(group):
+    """No member gets beyond term 0."""
+    yield from (f"{each} does" for each, m in group.members.items() if m.disk.written.term)
+'''
+
+
+@pytest.mark.slow
+def test_a_defect_is_found_and_the_clean_model_holds_beside_it(wavetank) -> None:
+    done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--json")
+    (row,) = json.loads(done.stdout)
+    assert (done.returncode, row["found"], row["false_alarms"], row["clean"]) == (0, 2, {}, "held")
+
+
+def test_what_breaks_without_the_defect_too_is_no_finding(wavetank, tmp_path: Path) -> None:
+    (tmp_path / "strict.py").write_text(TOO_STRICT)
+    done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--with", "strict.py")
+    assert done.returncode == 1
+    assert "0/2" in done.stdout
+    assert (
+        "R3 with walk: not counted, because nobody_stands is also violated without it"
+        in done.stdout
+    )
+
+
+@pytest.mark.slow
+def test_the_trace_of_a_hunt_that_was_kept_is_saved(wavetank, tmp_path: Path) -> None:
+    for folder in ("first", "again"):
+        wavetank("bench", "defects", "R3", *QUICKLY, "--keep", "kept.json", "--save", folder)
+    (first,), (again,) = (list((tmp_path / each).iterdir()) for each in ("first", "again"))
+    assert first.name == again.name
+
+
+@pytest.mark.slow
+def test_the_clean_model_has_no_bit_that_flips(wavetank) -> None:
+    """That breaks ordinary invariants, and rightly so."""
+    done = wavetank("bench", "defects", "M1", *QUICKLY[2:], "--seeds", "1", "--clean", "--json")
+    (row,) = json.loads(done.stdout)
+    assert (done.returncode, row["found"], row["clean"]) == (0, 1, "held")
+
+
+def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Path) -> None:
+    shots = DetectionCache(tmp_path / "kills.json")
+    for shot in (
+        DetectionResult(10, 1.0, "law", 5),
+        DetectionResult(30, 3.0, "law", 7),
+        DetectionResult(5, 60.0),
+    ):
+        shots.add(str(shot.steps), shot)
+    row = summarize_detections(list(DetectionCache(tmp_path / "kills.json").known.values()))
+    assert (row["found"], row["median_steps"], row["length_max"]) == (2, 30, 7)
+
+
+@pytest.mark.parametrize("was, now", [('"code": "', '"code": "0'), ('"steps": 10', '"steps": "x"')])
+def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, now: str) -> None:
+    kept = tmp_path / "kills.json"
+    DetectionCache(kept).add("R1", DetectionResult(10, 1.0))
+    kept.write_text(kept.read_text().replace(was, now))
+    with pytest.raises(BadInput, match=r"(expected|use) a new file"):
+        DetectionCache(kept)

@@ -1,0 +1,55 @@
+"""Stories of a real control plane 1.34.3: the model shows the same, and a difference is told."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.selftest.conformance.known_differences import complaints
+from wavetank.cli import main
+from wavetank.model.apiserver.release import RELEASES
+from wavetank.selftest.conformance.cluster.recording import read_scenarios
+from wavetank.selftest.conformance.cluster.replay import first_difference
+from wavetank.selftest.conformance.kubernetes.recording import read_recording
+from wavetank.selftest.conformance.kubernetes.replay import replay_sequence
+
+RECORDED = Path(__file__).with_name("recorded")
+
+
+@pytest.fixture(scope="module")
+def stories() -> dict:
+    """The first twelve rounds of one story of each theme; `wavetank conform cluster` asks all."""
+    every = sorted(
+        read_scenarios(RECORDED / "stories_1.34.jsonl.gz"), key=lambda s: len(s["rounds"])
+    )
+    return {s["name"].partition("-")[0]: s | {"rounds": s["rounds"][:12]} for s in every}
+
+
+@pytest.mark.slow
+def test_the_model_lives_through_them_alike(stories: dict) -> None:
+    assert {theme: found for theme, s in stories.items() if (found := first_difference(s))} == {}
+
+
+@pytest.mark.parametrize(
+    ("right", "wrong", "code", "said"),
+    [
+        ('"status.replicas": 2', '"status.replicas": 7', 1, "-ReplicaSet web: status.replicas = 7"),
+        ('"POST", "ReplicaSet"', '"POST", "Ship"', 2, "story.jsonl:1: rounds[0]: expected"),
+    ],
+)
+def test_what_is_wrong_with_a_story_is_told(stories, tmp_path, capsys, right, wrong, code, said):
+    (tmp_path / "story.jsonl").write_text(json.dumps(stories["replicas"]).replace(right, wrong))
+    assert main(["conform", "cluster", str(tmp_path / "story.jsonl")]) == code
+    assert said in "".join(capsys.readouterr())
+
+
+@pytest.mark.slow
+def test_webhooks_are_called_and_clients_warned_as_by_a_real_server() -> None:
+    for sequence in read_recording(RECORDED / "requests_1.34.jsonl.gz"):
+        if sequence.name.startswith(("webhooks", "warnings-31-1")):
+            assert all(each.agrees for each in replay_sequence(sequence, RELEASES["1.34"]))
+
+
+@pytest.mark.slow
+def test_nodes_daemons_and_the_others_live_through_written_stories_alike() -> None:
+    assert complaints("infrastructure_1.34", every=10) == []

@@ -1,5 +1,0 @@
-"""Prints the table for ``docs/serve.md``."""
-
-from tests.serve.clients import kopf, kubectl, lightkube, python, table  # noqa: F401
-
-print(table())

@@ -1,0 +1,433 @@
+"""Evaluates node drains, removals and rolling upgrades, and searches for an order that works."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from itertools import chain, permutations
+from math import ceil, factorial
+from random import Random
+
+from attrs import define, evolve, field
+
+from wavetank.checks.whatif import node_operations
+from wavetank.checks.whatif.evaluation import (
+    MAX_STEPS_TO_RETRY,
+    SLOW_RUN_PODS,
+    Evaluation,
+    NodeOperation,
+    apply_to_fork,
+)
+from wavetank.checks.whatif.feasibility import check_placement_exists
+from wavetank.checks.whatif.planner import PlannedCluster
+from wavetank.checks.whatif.problems import (
+    find_problems,
+    find_stranded_pods,
+    find_unmanaged_evictions,
+    has_succeeded,
+)
+from wavetank.checks.whatif.result import ScheduleStep, abbreviate_names
+from wavetank.checks.whatif.time_estimate import TimeEstimate
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests.inventory.pod_index import Owner
+from wavetank.model.api.meta import key_of
+
+ORDER_SEARCH_STEPS = 20_000
+"""The total number of steps spent on trying other node orders."""
+
+MAX_PODS_FOR_FULL_RUN = 2_000
+"""Up to this many pods, all other waves are simulated before one that is expected to fail."""
+
+PREVIEW_PODS = 1_000
+"""The number of pods moved for a provisional result, in upgrades of more than twice as many."""
+
+
+def evaluate_drain(inquiry: Evaluation, names: Sequence[str], *, removes: bool = False) -> None:
+    """Drain these nodes, which all stay cordoned. With ``removes``, also delete them."""
+    base, answer, do = (
+        inquiry.base,
+        inquiry.answer,
+        node_operations.remove if removes else node_operations.drain,
+    )
+    event = partial(do, names)
+    after = inquiry.run(event, inquiry.play(event))
+    answer.figures = _format_figures(after.steps, after)
+    inquiry.judge(base, after, event)
+    inquiry.conclude(after.steps, after.outages)
+    inquiry.has_run(after)
+    if find_stranded_pods(base, after):
+        _find_working_order(inquiry, names, after, removes=removes)
+        inquiry.with_more_nodes(after, event, names)
+    inquiry.record(after)
+
+
+def _find_working_order(
+    inquiry: Evaluation, names: Sequence[str], after: PlannedCluster, *, removes: bool
+) -> None:
+    """Search for an order of nodes or of evictions in which every pod is scheduled."""
+    base, answer, do = (
+        inquiry.base,
+        inquiry.answer,
+        node_operations.remove if removes else node_operations.drain,
+    )
+    is_possible = check_placement_exists(inquiry, after)
+    for order in _candidate_orders(names, len(after.steps)) if is_possible else ():
+        if inquiry.works(partial(do, order)):
+            answer.remedies.append(f"node order {', '.join(order)}")
+            break
+    keys = [key_of(pod) for name in names for pod in base.movable(name)]
+    for order in (
+        _candidate_orders(keys, len(after.steps))
+        if answer.placement_exists and not answer.remedies
+        else ()
+    ):
+        if has_succeeded(
+            base, apply_to_fork(base, partial(node_operations.evict_in_turn, names, order))
+        ):
+            answer.remedies.append(
+                f"evicting pods one at a time in this order (not simulated): {', '.join(order)}"
+            )
+            break
+    if len(names) > 1 and not removes and len(after.steps) <= MAX_STEPS_TO_RETRY:
+        single = _try_upgrade(inquiry, names, 1, 0)
+        if not single.blocked:
+            order = [name for each in single.waves for name in each]
+            answer.remedies.append(
+                "draining one node at a time, uncordoning each before the next: "
+                f"{abbreviate_names(order, 20)}"
+            )
+
+
+def _candidate_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str]]:
+    """Return all permutations if the step limit allows, else a sample with a fixed seed."""
+    most, draw = ORDER_SEARCH_STEPS // max(steps, 10 * len(names)), Random(0)
+    if len(names) < 10 and factorial(len(names)) <= most:
+        return list(permutations(names))[::-1]
+    return (draw.sample(names, len(names)) for _ in range(most))
+
+
+def _format_figures(steps: Sequence[ScheduleStep], after: PlannedCluster) -> str:
+    evicted = format_count(sum(each.verb == "evict" for each in steps), "eviction")
+    refused = f", {len(after.refused):,} rejected" if after.refused else ""
+    return f"{evicted}{refused}, {format_count(len(after.pending), 'pod')} pending"
+
+
+@define
+class _UpgradeProgress:
+    """The progress of an upgrade.
+
+    - ``cluster``: the state after the completed ``waves``.
+    - ``steps``, ``outages``: those of the completed waves.
+    - ``blocked``: the waves that fail from this state.
+    - ``put_off``: the nodes of every wave that has failed at some point.
+    - ``stop``: the state after the first blocked wave.
+    """
+
+    cluster: PlannedCluster
+    waves: list[list[str]] = field(factory=list)
+    steps: list[ScheduleStep] = field(factory=list)
+    outages: list[Owner] = field(factory=list)
+    blocked: list[list[str]] = field(factory=list)
+    put_off: list[str] = field(factory=list)
+    stop: PlannedCluster | None = None
+
+
+def _split_into_waves(names: Sequence[str], size: int) -> list[list[str]]:
+    return [list(names[at : at + size]) for at in range(0, len(names), size)]
+
+
+def _apply_waves(
+    base: PlannedCluster,
+    waves: Sequence[list[str]],
+    surge: int,
+    tell: Callable[[_UpgradeProgress], None] = lambda so_far: None,
+) -> _UpgradeProgress:
+    """Apply the waves in order. A wave that fails is undone and retried after the others."""
+    so_far, done = _UpgradeProgress(base, blocked=list(waves)), -1
+    while so_far.blocked and len(so_far.waves) > done:
+        queue, done, so_far.blocked = so_far.blocked, len(so_far.waves), []
+        for wave in queue:
+            tell(so_far)
+            after = apply_to_fork(
+                so_far.cluster, partial(node_operations.upgrade_wave, wave, surge)
+            )
+            if has_succeeded(base, after):
+                so_far.cluster = after
+                so_far.waves.append(wave)
+                so_far.steps += after.steps
+                so_far.outages += after.outages
+            else:
+                so_far.stop = so_far.stop if so_far.blocked else after
+                so_far.blocked.append(wave)
+                so_far.put_off += wave
+    return so_far
+
+
+def _try_upgrade(
+    inquiry: Evaluation, names: Sequence[str], size: int, surge: int
+) -> _UpgradeProgress:
+    """Plan an upgrade, and simulate it if the plan succeeds."""
+    plan = _apply_waves(inquiry.base, _split_into_waves(names, size), surge)
+    return (
+        plan
+        if plan.blocked or not inquiry.runs
+        else _apply_waves(inquiry.running(), plan.waves, surge)
+    )
+
+
+def _pods_on(cluster: PlannedCluster, names: Iterable[str]) -> int:
+    return sum(len(cluster.node(name).pods) for name in names)
+
+
+def _progress_reporter(
+    inquiry: Evaluation, names: Sequence[str], how: str
+) -> Callable[[_UpgradeProgress], None]:
+    """Return a callback that updates the result between waves. It may raise ``TooSlow``."""
+    base, answer, pace = inquiry.base, inquiry.answer, TimeEstimate(inquiry.left)
+    work, why = {name: 1 + len(base.node(name).pods) for name in names}, ""
+
+    def tell(so_far: _UpgradeProgress) -> None:
+        nonlocal why
+        answer.waves = so_far.waves if how == "simulated" else []
+        answer.figures = f"{_format_progress(so_far, names)} {how}"
+        if so_far.stop is not None:
+            why = why or next(find_problems(base, so_far.stop)).title
+            answer.figures += f", postponed: {abbreviate_names(so_far.put_off)} ({why})"
+        inquiry.tell(answer.figures)
+        if tried := {*chain.from_iterable(so_far.waves), *so_far.put_off}:
+            done = sum(map(work.__getitem__, tried)) / sum(work.values())
+            answer.seconds_lacking = max(0, ceil(pace.lacks(done)))
+            pace.check(done)
+
+    return tell
+
+
+def _preview_waves(inquiry: Evaluation, waves: Sequence[list[str]], surge: int) -> None:
+    """Plan a sample of waves, each from the initial state, for a provisional result.
+
+    The sample alternates between the fullest waves and those with pods of the smallest workloads,
+    about which other waves reveal nothing.
+    """
+    base, facts = inquiry.base, inquiry.base.facts
+
+    def rarity(wave: list[str]) -> float:
+        owners = (facts.owners[key_of(pod)] for name in wave for pod in base.movable(name))
+        return sum(1 / len(facts.members[owner]) for owner in owners)
+
+    def cpu(wave: list[str]) -> int:
+        return sum(base.node(name).requested.get("cpu", 0) for name in wave)
+
+    ranked = zip(*(sorted(waves, key=by, reverse=True) for by in (rarity, cpu)), strict=True)
+    after, number, moved = base, 0, 0
+    for wave in dict.fromkeys(map(tuple, chain.from_iterable(ranked))):
+        after = apply_to_fork(base, partial(node_operations.upgrade_wave, wave, surge))
+        number, moved = number + 1, moved + _pods_on(base, wave)
+        if moved >= PREVIEW_PODS or not has_succeeded(base, after):
+            break
+    inquiry.expect(
+        f"based on the PodDisruptionBudgets and a sample of {number} of {len(waves):,} waves", after
+    )
+
+
+def _plan_upgrade(
+    inquiry: Evaluation, names: Sequence[str], size: int, surge: int
+) -> tuple[_UpgradeProgress, int]:
+    """Plan in name order, or in the first other order that succeeds. Also return the orders
+    tried.
+    """
+    base, orders = inquiry.base, 0
+    first = _apply_waves(
+        base, _split_into_waves(names, size), surge, _progress_reporter(inquiry, names, "planned")
+    )
+    for order in _candidate_orders(names, 6 * len(base.facts.pods)) if first.blocked else ():
+        other, orders = _apply_waves(base, _split_into_waves(order, size), surge), orders + 1
+        if not other.blocked:
+            return evolve(other, put_off=first.put_off), orders
+    return first, orders or 1
+
+
+def _simulate_upgrade(
+    inquiry: Evaluation, names: Sequence[str], waves: list[list[str]], surge: int
+) -> _UpgradeProgress:
+    """Simulate these waves. If they fail although the plan succeeded, try a few other orders."""
+    answer, start = inquiry.answer, inquiry.running()
+    first = _apply_waves(start, waves, surge, _progress_reporter(inquiry, names, "simulated"))
+    if first.blocked and answer.plan == "works":
+        for order in _candidate_orders(names, 60 * len(start.facts.pods)):
+            other = _apply_waves(start, _split_into_waves(order, max(map(len, waves))), surge)
+            if not other.blocked:
+                return evolve(other, put_off=first.put_off)
+    return first
+
+
+def _format_progress(so_far: _UpgradeProgress, names: Sequence[str]) -> str:
+    done, waves = sum(map(len, so_far.waves)), format_count(len(so_far.waves), "wave")
+    return f"{done:,} of {format_count(len(names), 'node')} in {waves}"
+
+
+def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge: int) -> None:
+    """Drain these nodes ``size`` at a time. ``surge`` nodes of each wave get a new node first."""
+    base, answer = inquiry.base, inquiry.answer
+    if cordoned := [name for name in names if base.node(name).node.spec.unschedulable]:
+        base.facts.assume("cordoned nodes are uncordoned after their upgrade", *cordoned)
+    if _report_unevictable_pods(inquiry, names, surge) or _report_unmanaged_pods(inquiry, names):
+        return
+    moves = _pods_on(base, names)
+    if moves > 2 * PREVIEW_PODS and size < len(names):
+        _preview_waves(inquiry, _split_into_waves(names, size), surge)
+    found, orders = _plan_upgrade(inquiry, names, size, surge)
+    answer.plan = "fails" if found.blocked else "works"
+    answer.figures, answer.seconds_lacking = f"{_format_progress(found, names)} planned", 0
+    if inquiry.runs and moves > SLOW_RUN_PODS:
+        end = found.stop if found.blocked else None
+        inquiry.expect("based on the plan for all waves", end or found.cluster)
+    if (
+        inquiry.runs
+        and moves > MAX_PODS_FOR_FULL_RUN
+        and _report_blocked_wave(inquiry, found, surge)
+    ):
+        return
+    put_off = found.put_off
+    if inquiry.runs:
+        found = _simulate_upgrade(inquiry, names, [*found.waves, *found.blocked], surge)
+        put_off += found.put_off
+    answer.waves = found.waves
+    answer.figures = (
+        f"{_format_progress(found, names)}, {_format_figures(found.steps, found.cluster)}"
+    )
+    if not found.blocked:
+        if put_off and found.waves != _split_into_waves(names, size):
+            answer.warnings.append(
+                f"node order matters: in name order, the upgrade is blocked at {put_off[0]}"
+            )
+        inquiry.conclude(found.steps, found.outages)
+        inquiry.has_run(found.cluster)
+        return
+    last, *_ = [_report_wave(inquiry, found, wave, surge) for wave in found.blocked[:50]]
+    inquiry.conclude([*found.steps, *last.steps], found.outages)
+    inquiry.has_run(last)
+    left = abbreviate_names(name for wave in found.blocked for name in wave)
+    answer.remarks.append(f"not upgraded: {left}; tried {format_count(orders, 'node order')}")
+    if find_stranded_pods(base, last):
+        check_placement_exists(inquiry, last)
+    others = dict.fromkeys(((size, size), (1, 0), (1, 1)))
+    for its_size, its_surge in others if 2 * moves <= ORDER_SEARCH_STEPS else ():
+        is_new = (its_size, its_surge) != (size, surge)
+        if is_new and not _try_upgrade(inquiry, names, its_size, its_surge).blocked:
+            answer.remedies.append(f"--wave {its_size} --surge {its_surge}")
+    inquiry.record(last)
+
+
+def _report_blocked_wave(inquiry: Evaluation, plan: _UpgradeProgress, surge: int) -> bool:
+    """Simulate first a wave that the plan never completes. Report it and return True if it
+    fails.
+    """
+    if not plan.blocked:
+        return False
+    base, answer, event = (
+        inquiry.base,
+        inquiry.answer,
+        _smallest_blocked_event(inquiry.base, plan, surge),
+    )
+    after = apply_to_fork(inquiry.running(), event)
+    if has_succeeded(base, after):
+        return False
+    left = [name for wave in plan.blocked for name in wave]
+    answer.figures = f"{format_count(len(plan.blocked), 'wave')} blocked"
+    inquiry.judge(base, after, event)
+    inquiry.conclude(after.steps, after.outages)
+    inquiry.has_run(after)
+    answer.remarks.append(
+        "simulated as the first wave; in the plan, these nodes are also blocked later: "
+        f"{abbreviate_names(left)}"
+    )
+    if find_stranded_pods(base, after):
+        check_placement_exists(inquiry, after)
+    inquiry.record(after)
+    return True
+
+
+def _smallest_blocked_event(
+    base: PlannedCluster, plan: _UpgradeProgress, surge: int
+) -> NodeOperation:
+    """Return the first blocked wave, or one node of it if that alone has the same problem."""
+    assert plan.stop is not None
+    wave, problem = plan.blocked[0], next(find_problems(base, plan.stop))
+    name = base.facts.pods[problem.pods[0]].spec.node_name
+    if name in wave:
+        alone = partial(node_operations.upgrade_wave, [name], int(name in wave[:surge]))
+        found = ((each.about, each.why) for each in find_problems(base, apply_to_fork(base, alone)))
+        if (problem.about, problem.why) in found:
+            return alone
+    return partial(node_operations.upgrade_wave, wave, surge)
+
+
+def _report_wave(
+    inquiry: Evaluation, found: _UpgradeProgress, wave: Sequence[str], surge: int
+) -> PlannedCluster:
+    """Report why the wave fails, as the first wave if it has the same problems then."""
+    event, base = partial(node_operations.upgrade_wave, wave, surge), inquiry.base
+    late, early = apply_to_fork(found.cluster, event), apply_to_fork(inquiry.running(), event)
+    if {p.about for p in find_problems(base, early)} >= {
+        p.about for p in find_problems(found.cluster, late)
+    }:
+        inquiry.judge(base, early, event)
+    else:
+        done = abbreviate_names(name for each in found.waves for name in each)
+        inquiry.judge(found.cluster, late, event, f"already upgraded: {done}")
+    return late
+
+
+def _report_unmanaged_pods(inquiry: Evaluation, names: Sequence[str]) -> bool:
+    """Report pods without a controller up front, if a simulation would be slow to reach them."""
+    base, answer = inquiry.base, inquiry.answer
+    if not inquiry.force and _pods_on(base, names) > SLOW_RUN_PODS:
+        keyed = ((name, key_of(pod)) for name in names for pod in base.movable(name))
+        steps = (
+            ScheduleStep("evict", *each) for each in keyed if each[1] not in base.facts.written_off
+        )
+        answer.problems += find_unmanaged_evictions(base.facts, steps)
+    if answer.problems:
+        answer.undecided = ""
+        answer.remarks.append(
+            "simulation skipped: use --force to see the result for the other pods"
+        )
+    return bool(answer.problems)
+
+
+def _report_unevictable_pods(inquiry: Evaluation, names: Sequence[str], surge: int) -> bool:
+    """Report the pods that cannot be evicted now, under budgets that no pod's recovery will relax.
+
+    Only the first few cases are simulated. Return whether there are any.
+    """
+    base, guards = inquiry.base, inquiry.base.facts.guards
+    down = (p for i in base.snapshot.nodes for p in i.pods if not p.status.ready)
+    may_heal = {*base.pending, *map(key_of, down)} - base.facts.unwell
+    waiting = {budget for key in may_heal for budget in guards.get(key, ())}
+    closed = {key for key in base.facts.budgets if not base.budget(key).status.disruptions_allowed}
+    held: dict[tuple[str, ...], list[str]] = {}
+    for name in names:
+        for pod in base.movable(name):
+            budgets = guards.get(key_of(pod), ())
+            is_final = len(budgets) > 1 or (
+                budgets and budgets[0] in closed and budgets[0] not in waiting
+            )
+            if is_final and not base.may_evict(pod):
+                held.setdefault(budgets, []).append(name)
+    for name in dict.fromkeys(nodes[0] for nodes in held.values()):
+        event = partial(node_operations.upgrade_wave, [name], surge)
+        after = apply_to_fork(
+            base if len(inquiry.answer.problems) >= 3 else inquiry.running(), event
+        )
+        inquiry.judge(base, after, event)
+        if inquiry.answer.problems and not inquiry.answer.schedule:
+            inquiry.conclude(after.steps, ())
+            inquiry.has_run(after)
+            inquiry.record(after)
+    blocked = sorted({name for nodes in held.values() for name in nodes})
+    if inquiry.answer.problems:
+        inquiry.answer.figures = f"{len(blocked):,} of {format_count(len(names), 'node')} blocked"
+        inquiry.answer.remarks.append(
+            f"blocked with any node order and any surge: {abbreviate_names(blocked, 12)}"
+        )
+    return bool(inquiry.answer.problems)

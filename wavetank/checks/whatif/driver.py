@@ -1,0 +1,121 @@
+"""A fair, event-driven schedule for a large cluster: only notified components take steps.
+
+The state changes only through the model's own actions, so a run can be replayed. There is no lag:
+every write reaches its watchers before the next write.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable
+from copy import copy
+from typing import Any
+
+from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
+from wavetank.model.apiserver.watch_cache import streams_of
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.cluster.taken_over import SERVER
+from wavetank.model.cluster.users import AddNode, Apply
+from wavetank.model.cluster.work import Receive, Reconcile, Send
+from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Observation
+from wavetank.model.kubelet.kubelet import HEARTBEAT, kubelet_of
+from wavetank.model.sorts import ProcessName
+
+MAX_TRACE_STEPS = 3_000
+"""The number of steps up to which a run keeps its actions for a trace."""
+
+UPDATE_WATCH_CACHE = ServerReceives(SERVER)
+
+
+class EventDriver:
+    """Steps a simulation.
+
+    - ``plane``, ``count``: the present state, and the number of steps taken.
+    - ``see``: the callback that receives every observation.
+    - ``actions``, ``config``: the first steps, and the configuration from which they replay.
+    """
+
+    def __init__(self, config: KubeConfig, see: Callable[[Observation], None]) -> None:
+        self.layer, self.see = layer_named(OPERATIONS_WORLD), see
+        self.config = evolve(config, wishes=MAX_TRACE_STEPS)
+        # Only random drivers need the limit on user operations and the names of all past pods.
+        self.plane: ControlPlane = evolve(self.layer.start(self.config), wishes=10**9, pods=())
+        self.actions: list[Action] = []
+        self.count = 0
+
+    def fork(self, see: Callable[[Observation], None]) -> EventDriver:
+        """Return a driver that continues independently from this state."""
+        other = copy(self)
+        other.actions, other.see = list(self.actions), see
+        other.plane = evolve(self.plane, pods=())  # else every new pod would search this list
+        return other
+
+    def take(self, action: Action) -> None:
+        """Take one step and deliver its writes to all watchers. Raises ``NotEnabled``."""
+        for seen in self._step(action):
+            if isinstance(seen, ApiEvent):
+                self._deliver(seen.obj)
+            self.see(seen)
+
+    def try_step(self, action: Action) -> bool:
+        """Take the step if it is enabled, and return whether it was."""
+        if is_possible := self.layer.why_not(self.plane, action) is None:
+            self.take(action)
+        return is_possible
+
+    def _step(self, action: Action) -> tuple[Observation, ...]:
+        moved = self.layer.step(self.plane, action)
+        self.plane, self.count = moved.world, self.count + 1
+        if self.count <= MAX_TRACE_STEPS:
+            self.actions.append(action)
+        return moved.observed
+
+    def _deliver(self, obj: Any) -> None:
+        self._step(UPDATE_WATCH_CACHE)
+        for stream in streams_of(obj):
+            for name, informer in self.plane.informers.get(stream, {}).items():
+                if informer.connected:
+                    self._step(Receive(f"{name}/{stream}"))
+
+    def queue(self, name: ProcessName) -> tuple[Hashable, ...]:
+        """Return a process's work queue, or () if the process does not exist."""
+        process = self.plane.processes.get(name)
+        return () if process is None else process.queue
+
+    def work(self, name: ProcessName, keys: Iterable[Hashable] | None = None) -> None:
+        """Reconcile these keys of the process's queue (None for all), each once and to
+        completion.
+        """
+        for key in self.queue(name) if keys is None else keys:
+            self.take(Reconcile(name, str(key)))
+            self.send(name)
+
+    def send(self, name: ProcessName) -> None:
+        """Serve all outstanding requests of the process."""
+        while self.plane.processes[name].running:
+            self.take(Send(name))
+
+    def add(self, node: Node) -> None:
+        """Start a machine and register its node."""
+        self._offer("spare_nodes", node)
+        self.take(AddNode(node.metadata.name))
+        self.work(kubelet_of(node.metadata.name), [HEARTBEAT])
+
+    def apply(self, obj: Any) -> None:
+        """Create the object as a user."""
+        self._offer("edits", obj)
+        self.try_step(Apply(f"{obj.kind} {key_of(obj)}"))
+        self.send(KUBECTL)
+
+    def _offer(self, field: str, obj: Any) -> None:
+        """Add an object that a user will create to the configuration, including that of the
+        trace.
+        """
+        self.plane = evolve(self.plane, config=evolve(self.config, **{field: (obj,)}))
+        if self.count <= MAX_TRACE_STEPS:
+            self.config = evolve(self.config, **{field: (*getattr(self.config, field), obj)})

@@ -1,0 +1,137 @@
+"""Uses the feasibility solver to decide whether any scheduler, in any order, could place the
+pods.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from time import monotonic
+
+from wavetank.checks.whatif.evaluation import Evaluation
+from wavetank.checks.whatif.planner import PlannedCluster
+from wavetank.checks.whatif.result import abbreviate_names
+from wavetank.core.models import custom_plugins
+from wavetank.invariants.feasibility import (
+    Feasible,
+    Infeasible,
+    PlacementProblem,
+    StorageIndex,
+    build_problem,
+    check_node_loss,
+    decide_feasibility,
+)
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests.inventory.assumptions import has_stricter_replacement
+from wavetank.model.api.meta import key_of
+from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.spread import HARD
+
+MAX_SOLVER_SECONDS = 10.0
+"""The time limit for a solver call that only explains a verdict."""
+
+
+def _build_problem(
+    base: PlannedCluster, cluster: PlannedCluster, loose: Collection[str]
+) -> PlacementProblem:
+    """Build the problem of placing the ``loose`` pods. Pods that are pending in ``base`` are
+    omitted.
+    """
+    facts, storage, infos = base.facts, base.snapshot.storage, cluster.snapshot.nodes
+    assert storage is not None
+    pods = []
+    for pod in (*(pod for info in infos for pod in info.pods), *cluster.pending.values()):
+        key = key_of(pod)
+        if key not in base.pending and key not in facts.written_off:
+            is_loose = key in loose and not facts.stays(key)
+            pods.append(evolve(pod, spec=evolve(pod.spec, node_name="")) if is_loose else pod)
+    stored = (*storage.claims.values(), *storage.volumes.values(), *storage.classes)
+    return build_problem(
+        (info.node for info in infos),
+        pods,
+        whole=True,
+        storage=StorageIndex((*stored, *facts.objects["CSINode"])),
+        admit=lambda group, _: facts.admission.admit(group, is_new=False),
+    )
+
+
+def _has_other_filters(cluster: PlannedCluster) -> bool:
+    """Return whether a plugin or profile filters nodes differently from the solver."""
+    configs, devices = cluster.facts.config.profiles, cluster.snapshot.devices
+    if devices is not None and devices.claims:
+        return True
+    return any(p.filter or p.pre_enqueue for p in custom_plugins()) or any(
+        each.added_affinity.required is not None
+        or each.ignored_resources
+        or any(c.when_unsatisfiable == HARD for c in each.default_constraints or ())
+        or any(not name.startswith("score/") for name in each.disabled)
+        for each in configs
+    )
+
+
+def find_nodes_beyond_solver(cluster: PlannedCluster) -> set[str]:
+    """Return the nodes with a pod whose replacement needs more than a place for an equal pod.
+
+    Such a replacement depends on resource claims, admission, StatefulSet order or a changed
+    template.
+    """
+    facts, found = cluster.facts, set[str]()
+    for info in cluster.snapshot.nodes:
+        for pod in cluster.movable(info.name):
+            owner = facts.owners[key_of(pod)]
+            workload = facts.workloads.get(owner)
+            if (
+                pod.spec.rest.get("resourceClaims")
+                or not facts.creator.is_replaced_unchanged(pod, workload)
+                or (owner.kind == "StatefulSet" and cluster.held_back(pod))
+                or (workload is not None and has_stricter_replacement(workload, pod))
+            ):
+                found.add(info.name)
+    return found
+
+
+def check_placement_exists(inquiry: Evaluation, after: PlannedCluster) -> bool:
+    """Add a remark on whether all displaced pods can be placed. Return False if they provably
+    cannot.
+    """
+    waiting = [pod for key, pod in after.pending.items() if key not in inquiry.base.pending]
+    if any(pod.spec.node_name for pod in waiting) or all(map(after.held_back, waiting)):
+        return True  # it sets nodeName or never reaches the scheduler: not a placement problem
+    if _has_other_filters(after):
+        return True
+    inquiry.tell("searching for a placement")
+    loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
+    problem = _build_problem(inquiry.base, after, loose)
+    found = decide_feasibility(problem, int(1000 * min(MAX_SOLVER_SECONDS, inquiry.left() / 2)))
+    if isinstance(found, Infeasible):
+        reasons = "".join(f"\n  - {reason}" for reason in found.reasons)
+        remark = f"no placement exists, because these constraints conflict:{reasons}"
+    elif isinstance(found, Feasible):
+        where = abbreviate_names(
+            (f"{format_count(e.count, 'pod')} of {e.group.name} on {e.node}" for e in found.steps),
+            8,
+        )
+        remark = f"a placement exists, but the scheduler does not find it: {where}"
+    else:
+        remark = f"undecided whether a placement exists: {found.why}"
+    inquiry.answer.remarks.append(remark)
+    inquiry.answer.placement_exists = {Feasible: True, Infeasible: False}.get(type(found))
+    return not isinstance(found, Infeasible)
+
+
+def find_infeasible_loss(inquiry: Evaluation, lose: int | str) -> tuple[str, ...] | None:
+    """Return a set of nodes whose loss leaves no placement.
+
+    ``lose`` is a number of nodes, or a label whose values define the sets. Return () if there is no
+    such set, and None if that is undecided.
+    """
+    if _has_other_filters(inquiry.base):
+        return None
+    inquiry.tell("searching for a placement after each node loss")
+    problem, end = _build_problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
+    found = check_node_loss(problem, lose, lambda: end - monotonic())
+    if not isinstance(found.answer, Feasible):
+        return found.nodes or None
+    inquiry.answer.remarks.append(
+        f"a placement exists {found.when}; scheduling was evaluated only for the fullest nodes"
+    )
+    return ()

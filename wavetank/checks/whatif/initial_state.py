@@ -1,0 +1,412 @@
+"""Builds the model's initial state from a cluster: every node, pod, budget, quota and claim.
+
+A dump has pods, but rarely their templates with everything that admission added. So each set of
+equal pods of one owner gets a ReplicaSet or Job with that pod as its template. A Deployment above
+it gives budgets the owner's scale. A StatefulSet of the input whose members are equal stays a
+StatefulSet. DaemonSet pods and static pods only occupy capacity.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import count
+from typing import Any
+
+from wavetank.checks.whatif.minimal_spec import (
+    minimal_spec_of,
+    pin_to_node,
+    with_all_resources,
+    with_security_fields,
+)
+from wavetank.checks.whatif.planner import (
+    PENDING_STATUS,
+    READY_STATUS,
+    UNREADY_STATUS,
+    PlannedCluster,
+)
+from wavetank.core.models import custom_plugins
+from wavetank.manifests.inventory.admission import security_annotations
+from wavetank.manifests.inventory.new_pods import replacement_spec_of, review_replacement
+from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner
+from wavetank.model.api.batch import Job, JobSpec
+from wavetank.model.api.claims import class_of, with_claim
+from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.objects import as_stored
+from wavetank.model.api.pod import Pod, PodSpec, PodTemplate, Probe
+from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.runtime_class import Overhead, RuntimeClass
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
+from wavetank.model.api.storage import PersistentVolume
+from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.workloads import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
+from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.taken_over import sandbox_of
+from wavetank.model.controllers.binding import BINDER, BOUND, provisioned
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.disruption import DISRUPTION
+from wavetank.model.controllers.job.controller import JOB
+from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
+from wavetank.model.controllers.revisions import HASH, new_revision, patch_of
+from wavetank.model.controllers.stateful_set.claims import has_its_volumes, volumes_for
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
+from wavetank.model.controllers.stateful_set.members import POD_INDEX, POD_NAME, ordinal_of
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.status import reported_status
+from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.machines.machine import Machine
+from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.sorts import Uid
+
+WORKLOAD_LABEL = "wavetank.example/workload"
+"""The label by which a generated workload selects exactly its own pods."""
+
+UNREADY_IMAGE = "never-ready:1"
+READINESS_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
+JOB_BACKOFF_LIMIT = 10_000
+
+KINDS_WITH_RECOMPUTED_STATUS = ("PodDisruptionBudget", "ResourceQuota")
+KINDS_COPIED_UNCHANGED = ("Service", "Namespace", "CSINode", *DEVICE_KINDS)
+CONTROLLERS_BY_KIND = {
+    Job.kind: JOB,
+    StatefulSet.kind: STATEFUL_SET,
+    "ResourceQuota": RESOURCE_QUOTA,
+}
+
+
+class InitialStateBuilder:
+    """Builds the initial objects for the cluster ``base``. Pods keep their names."""
+
+    def __init__(self, base: PlannedCluster) -> None:
+        self.base, self.facts = base, base.facts
+        self._uids, self._numbers = count(1), count(1)
+        self._classes: dict[str, PriorityClass] = {}
+        self._runtimes: dict[FrozenMap[str, int], RuntimeClass] = {}
+        self._rejecting = self._find_rejecting_namespaces()
+        self._governed = {each.metadata.namespace for each in self.facts.objects["ResourceQuota"]}
+        self._governed |= self._rejecting
+
+    def _find_rejecting_namespaces(self) -> set[str]:
+        """Return the namespaces in which admission rejects a replacement, regardless of quotas.
+
+        Only these get their LimitRanges and enforce Pod Security in the simulation. Elsewhere the
+        templates already carry the defaults, and can stay minimal.
+        """
+        facts, found = self.facts, set()
+        for owner, keys in facts.members.items():
+            if owner.namespace in facts.admission.restricted and owner.kind not in (
+                *NODE_BOUND_OWNERS,
+                Pod.kind,
+            ):
+                pods = {
+                    facts.admission.shape_of(pod): pod for pod in map(facts.pods.__getitem__, keys)
+                }
+                if any(
+                    review_replacement(facts, p, is_made=False).rejection for p in pods.values()
+                ):
+                    found.add(owner.namespace)
+        return found
+
+    def config(self) -> KubeConfig:
+        """Return the configuration for the ``operations`` model."""
+        base, facts, storage = self.base, self.facts, self.base.snapshot.storage
+        assert storage is not None
+        pods = {
+            key_of(pod): pod for info in base.snapshot.nodes for pod in info.pods
+        } | base.pending
+        scales = self._scales()
+        objects = [
+            obj
+            for owner, keys in facts.members.items()
+            for obj in self._of_owner(owner, {k: pods[k] for k in keys if k in pods}, scales[owner])
+        ]
+        objects += (
+            self._stored(obj) for kind in KINDS_COPIED_UNCHANGED for obj in facts.objects[kind]
+        )
+        for obj in (obj for kind in KINDS_WITH_RECOMPUTED_STATUS for obj in facts.objects[kind]):
+            objects.append(type(obj)(self._stored(obj).metadata, obj.spec))
+        ranges = (o for o in facts.objects["LimitRange"] if o.metadata.namespace in self._rejecting)
+        objects += map(self._stored, ranges)
+        objects += (*self._storage(), *self._classes.values(), *self._runtimes.values())
+        kinds = {obj.kind for obj in objects}
+        playing = [CORDON_TAINT, DISRUPTION, REPLICA_SET, SCHEDULER]
+        playing += [each for kind, each in CONTROLLERS_BY_KIND.items() if kind in kinds]
+        if any(claim.status.phase != BOUND for claim in storage.claims.values()):
+            playing.append(BINDER)
+        return KubeConfig(
+            nodes=tuple(self._stored(info.node) for info in base.snapshot.nodes),
+            objects=(),
+            running=tuple(objects),
+            controllers=tuple(each.name for each in playing),
+            schedulers=(facts.config,),
+            bad_images=(UNREADY_IMAGE,),
+            faults=FrozenMap(),
+        )
+
+    def _meta(self, name: str, space: str, **more: Any) -> ObjectMeta:
+        return ObjectMeta(name, space, Uid(f"uid-{next(self._uids):04}"), 1, **more)
+
+    def _stored(self, obj: Any) -> Any:
+        was = obj.metadata
+        meta = self._meta(was.name, was.namespace, labels=was.labels, annotations=was.annotations)
+        if obj.kind == "Namespace" and was.name not in self._rejecting:
+            meta = evolve(meta, labels=was.labels.discard(ENFORCE_LABEL))
+        if obj.kind == "PersistentVolumeClaim":
+            meta = evolve(meta, deletion_timestamp=was.deletion_timestamp)
+        return evolve(obj, metadata=meta)
+
+    def _storage(self) -> Iterator[Any]:
+        """Yield claims, volumes and classes. A bound claim with an unknown volume gets an
+        unrestricted one.
+        """
+        storage = self.base.snapshot.storage
+        assert storage is not None
+        volumes = dict(storage.volumes)
+        for claim in map(self._stored, storage.claims.values()):
+            if claim.status.phase == BOUND:
+                name = claim.spec.rest.get("volumeName") or f"pvc-{claim.metadata.uid}"
+                volume = volumes.get(name) or PersistentVolume(ObjectMeta(name, ""))
+                if name not in volumes and (of := class_of(claim, storage.classes)):
+                    volume = evolve(volume, spec=provisioned(claim, of, None).spec)
+                volumes[name] = with_claim(volume, claim)
+                spec = evolve(claim.spec, rest=claim.spec.rest.set("volumeName", name))
+                claim = evolve(claim, spec=spec)
+            yield claim
+        yield from map(self._stored, (*volumes.values(), *storage.classes))
+
+    def _scales(self) -> dict[Owner, int | None]:
+        """Return each owner's scale, or None if it has none.
+
+        For an owner that is not in the input, only a budget's status can reveal more replicas than
+        it has pods.
+        """
+        facts = self.facts
+        scales = {o: facts.replicas.get(o, len(keys)) for o, keys in facts.members.items()}
+        guarded: dict[str, dict[Owner, None]] = defaultdict(dict)
+        for owner, keys in facts.members.items():
+            for budget in facts.guards.get(keys[0], ()) if owner.kind != Pod.kind else ():
+                guarded[budget][owner] = None
+        for given in facts.objects["PodDisruptionBudget"]:
+            owners = guarded[key_of(given)]
+            unknown = next((each for each in owners if each not in facts.replicas), None)
+            is_scale = given.status.expected_pods and not isinstance(given.spec.min_available, int)
+            if unknown and is_scale:
+                scales[unknown] += given.status.expected_pods - sum(scales[o] for o in owners)
+        return {**scales, **dict.fromkeys(facts.uncountable.values())}
+
+    def _of_owner(self, owner: Owner, pods: dict[str, Pod], scale: int | None) -> Iterator[Any]:
+        if owner.kind in (*NODE_BOUND_OWNERS, Pod.kind):
+            yield from self._unmanaged(owner, pods)
+            return
+        own = LabelSelector(FrozenMap({WORKLOAD_LABEL: f"w{next(self._numbers)}"}))
+        groups: dict[PodTemplate, list[tuple[PodSpec, list[Pod]]]] = defaultdict(list)
+        for alike in self._alike(pods):
+            groups[self._template(alike[0], own)].append((self.spec_of(alike[0]), alike))
+        if members := self._stateful(owner, pods, own):
+            yield from members
+            return
+        above: tuple[OwnerReference, ...] = ()
+        is_job = owner.kind == Job.kind or scale is None  # a Job replaces pods and has no scale
+        if groups and not is_job and (len(groups) > 1 or scale != len(pods)):
+            wanted = DeploymentSpec(scale or 0, own, next(iter(groups)))
+            deployment = Deployment(self._meta(self._name(owner), owner.namespace), wanted)
+            above = (owner_of(deployment),)
+            yield deployment
+        for template, shapes in groups.items():
+            meta = self._meta(self._name(owner), owner.namespace, owner_references=above)
+            number = sum(len(alike) for _, alike in shapes)
+            workload: Any = ReplicaSet(meta, ReplicaSetSpec(number, own, template))
+            if is_job:
+                workload = Job(
+                    meta, JobSpec(number, None, JOB_BACKOFF_LIMIT, own, _never_finishing(template))
+                )
+            yield workload
+            for spec, alike in shapes:
+                yield from self._pods(alike, spec, template.labels, (owner_of(workload),))
+
+    def _name(self, owner: Owner) -> str:
+        """Return a workload name whose generated pod names cannot collide with existing ones."""
+        return f"{owner.name[:40].rstrip('.')}-w{next(self._numbers)}"
+
+    def _alike(self, pods: dict[str, Pod]) -> list[list[Pod]]:
+        """Group the pods that share all their parts, as the reader of large dumps makes them do."""
+        found: dict[Hashable, list[Pod]] = defaultdict(list)
+        for key, pod in pods.items():
+            s, labels = pod.spec, pod.metadata.labels
+            parts = s.containers, s.init_containers, s.tolerations, s.affinity, s.rest, labels
+            more = s.node_selector, s.topology_spread_constraints, s.resources, s.overhead
+            found[
+                key in self.facts.unwell, s.priority, s.scheduler_name, *map(id, parts + more)
+            ].append(pod)
+        return list(found.values())
+
+    def spec_of(self, pod: Pod) -> PodSpec:
+        """Return the pod's minimal spec. If admission is active, name a class with the pod's
+        priority.
+        """
+        spec = minimal_spec_of(pod, self.facts.profile_of(pod).config.scheduler_name)
+        if not self._governed:
+            return spec
+        policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
+        class_name, rest = (
+            spec.rest.get("priorityClassName", ""),
+            Rest({"preemptionPolicy": policy}),
+        )
+        if not (class_name or spec.priority or policy == "Never"):
+            return spec
+        for name in filter(None, (class_name, f"{policy.lower()}{spec.priority}")):
+            if name not in self._classes:
+                self._classes[name] = PriorityClass(self._meta(name, ""), spec.priority, rest=rest)
+            if (self._classes[name].value, self._classes[name].rest) == (spec.priority, rest):
+                break
+        return evolve(spec, rest=spec.rest.set("priorityClassName", name))
+
+    def _template(self, pod: Pod, own: LabelSelector, *, is_well: bool = False) -> PodTemplate:
+        """Return the template of the pod's replacement."""
+        meta, wanted = pod.metadata, replacement_spec_of(self.facts, pod, is_made=False)
+        spec = self.spec_of(Pod(meta, wanted))
+        if self._needs_all_resources(Pod(meta, wanted)):
+            spec = self._with_runtime_class(with_all_resources(spec, wanted))
+        notes = meta.annotations if custom_plugins() else FrozenMap[str, str]()
+        if meta.namespace in self._rejecting and meta.namespace in self.facts.admission.secured:
+            rejection = review_replacement(self.facts, pod, is_made=False).rejection
+            spec = with_security_fields(spec, wanted, is_rejected=bool(rejection))
+            notes = notes.update(security_annotations(pod))
+        spec = pin_to_node(spec, wanted.node_name)
+        if key_of(pod) in self.facts.unwell and not is_well:
+            spec = _with_first_container(spec, image=UNREADY_IMAGE, readiness_probe=READINESS_PROBE)
+        labels = meta.labels.update(own.match_labels)
+        return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
+
+    def _needs_all_resources(self, pod: Pod) -> bool:
+        """Return whether admission could treat the pod's minimal spec differently from its own."""
+        spec, quotas = pod.spec, self.facts.creator.quotas
+        if not (spec.init_containers or spec.overhead or spec.resources):
+            return False
+        return pod.metadata.namespace in self._rejecting or quotas.requires_more_of(pod)
+
+    def _with_runtime_class(self, spec: PodSpec) -> PodSpec:
+        """Name a generated RuntimeClass with the pod's overhead, as admission requires."""
+        if not spec.overhead:
+            return spec
+        if spec.overhead not in self._runtimes:
+            meta = self._meta(f"runtime{len(self._runtimes)}", "")
+            self._runtimes[spec.overhead] = RuntimeClass(meta, meta.name, Overhead(spec.overhead))
+        name = self._runtimes[spec.overhead].metadata.name
+        return evolve(spec, rest=spec.rest.set("runtimeClassName", name))
+
+    def _pods(
+        self,
+        alike: Sequence[Pod],
+        spec: PodSpec,
+        labels: FrozenMap[str, str],
+        owners: tuple[OwnerReference, ...],
+    ) -> Iterator[Pod]:
+        pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, READY_STATUS)
+        spec = as_stored(first).spec  # else defaulting on update would change the spec
+        runs = reported_status(first, sandbox_of(Machine(Node(ObjectMeta())), first, 0))
+        for pod in alike:
+            was, node, status = pod.metadata, pod.spec.node_name, pod.status
+            meta = self._meta(was.name, was.namespace, labels=labels, owner_references=owners)
+            if pending and key_of(pod) in pending:
+                yield Pod(meta, pin_to_node(spec, node), PENDING_STATUS)
+            else:
+                status = (
+                    runs
+                    if status.ready
+                    else PENDING_STATUS
+                    if status.phase == "Pending"
+                    else UNREADY_STATUS
+                )
+                yield Pod(meta, evolve(spec, node_name=node), status)
+
+    def _unmanaged(self, owner: Owner, pods: dict[str, Pod]) -> Iterator[Pod]:
+        owners = () if owner.kind == Pod.kind else (daemon_set_reference(owner.name),)
+        for alike in self._alike(pods):
+            yield from self._pods(alike, self.spec_of(alike[0]), alike[0].metadata.labels, owners)
+
+    def _stateful(self, owner: Owner, pods: dict[str, Pod], own: LabelSelector) -> list[Any]:
+        """Return the StatefulSet, its revision and its pods, or [] if no single template fits all
+        pods.
+        """
+        given = self.facts.workloads.get(owner) if owner.kind == StatefulSet.kind else None
+        if given is None:
+            return []
+        given_spec, templates = given.spec, set()
+        ordinals = range(given_spec.start, given_spec.start + given_spec.replicas)
+        if pods.keys() != {f"{owner.namespace}/{owner.name}-{each}" for each in ordinals}:
+            return []
+        for pod in pods.values():
+            if not has_its_volumes(given, pod, ordinal_of(pod)):
+                return []
+            member_template = self._template(pod, own, is_well=True)
+            labels = member_template.labels.discard(POD_NAME).discard(POD_INDEX).discard(HASH)
+            volumes = volumes_for(given, 0, member_template.spec.rest)[
+                len(given_spec.volume_claim_templates) :
+            ]
+            rest = (
+                member_template.spec.rest.set("volumes", volumes)
+                if volumes
+                else member_template.spec.rest.discard("volumes")
+            )
+            templates.add(
+                PodTemplate(
+                    evolve(member_template.metadata, labels=labels),
+                    evolve(member_template.spec, rest=rest),
+                )
+            )
+        if len(templates) != 1:
+            return []
+        (template,) = templates
+        if not self.facts.unwell.isdisjoint(pods):  # the simulation decides which pods pass it
+            template = evolve(
+                template, spec=_with_first_container(template.spec, readiness_probe=READINESS_PROBE)
+            )
+        spec = StatefulSetSpec(
+            given_spec.replicas,
+            own,
+            template,
+            pod_management_policy=given_spec.pod_management_policy,
+            volume_claim_templates=given_spec.volume_claim_templates,
+            ordinals=given_spec.ordinals,
+        )
+        workload = as_stored(StatefulSet(self._meta(owner.name, owner.namespace), spec))
+        revision = self._revision(workload, next(iter(pods.values())))
+        shared = own.match_labels.set(HASH, revision.metadata.name)
+        found: list[Any] = [workload, revision]
+        for key, pod in pods.items():
+            if key not in self.base.pending or not self.base.waits_for(pod):
+                labels = pod.metadata.labels.update(shared).set(POD_NAME, pod.metadata.name)
+                found += self._pods([pod], self.spec_of(pod), labels, (owner_of(workload),))
+        return found
+
+    def _revision(self, workload: StatefulSet, pod: Pod) -> Any:
+        """Return the only revision, named as in the pod's label, which selectors may depend on."""
+        revision = new_revision(workload, patch_of(workload.spec.template), 1, 0)
+        was, label = revision.metadata, pod.metadata.labels.get(HASH, "")
+        name = label if label.startswith(workload.metadata.name) else was.name
+        more = {"labels": was.labels, "owner_references": was.owner_references}
+        return evolve(revision, metadata=self._meta(name, was.namespace, **more))
+
+
+def daemon_set_reference(name: str) -> OwnerReference:
+    """Return a DaemonSet owner reference, which makes a drain skip the pod."""
+    return OwnerReference("DaemonSet", name, Uid(f"of-{name}"), api_version="apps/v1")
+
+
+def _with_first_container(spec: PodSpec, **changes: Any) -> PodSpec:
+    first, *others = spec.containers
+    return evolve(spec, containers=(evolve(first, **changes), *others))
+
+
+def _never_finishing(template: PodTemplate) -> PodTemplate:
+    """Return the template for a Job whose pods do not finish during the simulation."""
+    meta = evolve(template.metadata, annotations=template.annotations.set(EXIT_CODES, HANGS))
+    return PodTemplate(meta, evolve(template.spec, restart_policy="Never"))

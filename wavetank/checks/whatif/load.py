@@ -1,0 +1,384 @@
+"""Builds the converged cluster that ``whatif`` starts from, out of manifests or a dump.
+
+Existing pods stay on their nodes. The pods that workloads lack are created and scheduled. Anything
+that the input leaves open is either an error or a recorded assumption.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from itertools import filterfalse
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.whatif.karpenter import Karpenter, read_node_pool
+from wavetank.checks.whatif.planner import (
+    PENDING_STATUS,
+    READY_STATUS,
+    SAMPLED_NODES,
+    UNREADY_STATUS,
+    PlannedCluster,
+)
+from wavetank.core.models import custom_plugins
+from wavetank.core.support.errors import BadInput
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.assumptions import (
+    ASSUME_STAYS_UNREADY,
+    ASSUME_TERMINATED,
+    find_assumptions,
+)
+from wavetank.manifests.inventory.creation import is_unapplied
+from wavetank.manifests.inventory.devices import (
+    device_objects,
+    has_known_devices,
+    list_device_assumptions,
+)
+from wavetank.manifests.inventory.installation import without_idle_hooks
+from wavetank.manifests.inventory.new_pods import (
+    admitted_spec_of,
+    create_missing_daemon_pods,
+    create_replicas,
+    node_of_daemon,
+)
+from wavetank.manifests.inventory.nodes import (
+    PODS_PER_NODE,
+    describe_generated_nodes,
+    get_or_generate_nodes,
+)
+from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner, PodIndex
+from wavetank.manifests.inventory.volumes import with_claims_of
+from wavetank.manifests.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads
+from wavetank.manifests.unmodelled_kinds import NODE_POOL
+from wavetank.model.api.carried import items_of
+from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
+from wavetank.model.api.node import READY, Node
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod_sizes import at_counted_size
+from wavetank.model.api.selectors import LabelSelector, Taint, matches
+from wavetank.model.cluster.taken_over import is_silent
+from wavetank.model.kubelet.static_pods import MIRROR
+from wavetank.model.same import Same
+from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.scheduler.decision import AT_LEAST
+from wavetank.model.scheduler.memory import DEFAULT
+from wavetank.model.scheduler.queue import profiles
+from wavetank.model.scheduler.snapshot import snapshot_of_objects
+from wavetank.model.scheduler.spread import HOSTNAME
+
+WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
+NOT_READY = Taint("node.kubernetes.io/not-ready")
+
+
+def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> PlannedCluster:
+    """Return the cluster before any operation. Raises ``BadInput`` if no node states its
+    capacity.
+    """
+    manifests, hooks = without_idle_hooks(manifests)
+    objects: dict[str, list[Any]] = defaultdict(list)
+    for obj in manifests.objects:
+        objects[obj.kind].append(obj)
+    facts = PodIndex(
+        config, profiles(config, Same(custom_plugins())), objects, Admission(manifests)
+    )
+    if hooks:
+        facts.assume("Helm hooks that do not run during installation are skipped", *hooks)
+    if unknown := sorted(manifests.skipped.keys() - {NODE_POOL}):
+        facts.assume("objects of unknown kinds are ignored", *unknown)
+    invalid = {each.title for each, problem in manifests.problems if problem.severity == "error"}
+    if invalid := invalid - {each.resource.title for each in manifests.stand_ins}:
+        facts.assume("custom resources that `wavetank check` rejects are ignored", *sorted(invalid))
+    for each in manifests.stand_ins:
+        facts.assume(f"a {each.resource.kind} acts as a {each.kind}", each.resource.title)
+    if manifests.passed_over:
+        facts.assume("files that are not manifests are ignored", *manifests.passed_over)
+    facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
+    others = _with_devices(manifests, facts)
+    workloads = [each for each in all_workloads(manifests) if _is_top_level(each)]
+    facts.replicas = {
+        _as_owner(w.template_of): w.replicas for w in workloads if w.kind in REPLICATED_KINDS
+    }
+    nodes = _load_nodes(manifests, facts)
+    _load_pods(facts, nodes)
+    running = [pod for pod in facts.pods.values() if pod.spec.node_name]
+    waiting = [pod for pod in facts.pods.values() if not pod.spec.node_name]
+    _note_rollouts(facts)
+    daemons, replicas = _create_missing_pods(facts, workloads, nodes)
+    facts.count_budgets()
+    snapshot = snapshot_of_objects((*nodes.values(), *running, *others))
+    snapshot = evolve(snapshot, owners={**_default_spread_selectors(facts), **snapshot.owners})
+    cluster = PlannedCluster(facts, with_claims_of(snapshot, facts.pods.values(), facts))
+    if pools := [read_node_pool(e) for e in manifests.resources if e.qualified_kind == NODE_POOL]:
+        cluster.autoscaler = Karpenter(pools, list(nodes.values()))
+    for pods in (daemons, (*waiting, *replicas)):
+        cluster.pending.update({key_of(pod): pod for pod in pods})
+        cluster.settle()
+    for key in filter(facts.stays, cluster.pending):
+        facts.unserved.setdefault(node_of_daemon(cluster.pending[key]), []).append(key)
+    _note_assumptions(cluster)
+    preempted = (cluster.pending[key] for key in cluster.replaced)
+    cluster.quota_change.update(facts.creator.quotas.total_of(preempted))
+    cluster.replaced.clear()
+    return cluster.fork()
+
+
+def _is_top_level(workload: Workload) -> bool:
+    """Return whether pods count for this workload. Those of an owned ReplicaSet or Job do not."""
+    return workload.kind not in ("ReplicaSet", "Job") or controller_of(workload.template_of) is None
+
+
+def _note_rollouts(facts: PodIndex) -> None:
+    for owner, keys in facts.members.items():
+        versions = {facts.pods[key].metadata.labels.get("pod-template-hash") for key in keys}
+        if owner.kind == "Deployment" and len(versions) > 1:
+            facts.assume("rollouts in progress are paused", str(owner))
+
+
+def _as_owner(obj: Any) -> Owner:
+    return Owner(obj.kind, obj.metadata.namespace, obj.metadata.name)
+
+
+def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
+    given = facts.objects[Node.kind]
+    if not given:
+        if any(pod.spec.node_name for pod in facts.objects[Pod.kind]):
+            raise BadInput(
+                "the input has pods bound to nodes, but no Node objects; add the output of "
+                "`kubectl get nodes -o yaml`"
+            )
+        given = list(get_or_generate_nodes(manifests))
+        facts.assume(describe_generated_nodes(given))
+    found = {}
+    for node in given:
+        meta, spec, allocatable = node.metadata, node.spec, node.status.allocatable
+        if not allocatable.keys() - {"pods"}:
+            facts.assume("a node without status.allocatable has no capacity", meta.name)
+        elif "pods" not in allocatable:
+            facts.assume(
+                f"a node without allocatable.pods has capacity for {PODS_PER_NODE} pods", meta.name
+            )
+            allocatable = allocatable.set("pods", PODS_PER_NODE)
+        if HOSTNAME not in meta.labels:
+            facts.assume(
+                f"a node without the label {HOSTNAME} uses its name as the value", meta.name
+            )
+            meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
+        if _is_down(node):
+            facts.assume("NotReady nodes stay NotReady", meta.name)
+            if all((t.key, t.effect) != (NOT_READY.key, NOT_READY.effect) for t in spec.taints):
+                spec = evolve(spec, taints=(*spec.taints, NOT_READY))
+        found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=allocatable))
+    if not any(node.status.allocatable for node in given):
+        raise BadInput(
+            f"Node {given[0].metadata.name}: status.allocatable is missing, as on every other "
+            'node; expected a value such as {cpu: "4", memory: 16Gi, pods: "110"}'
+        )
+    return found
+
+
+def _is_down(node: Node) -> bool:
+    ready = condition(node.status.conditions, READY)
+    return ready is not None and ready.status != "True"
+
+
+def _load_pods(facts: PodIndex, nodes: Mapping[str, Node]) -> None:
+    """Enrol the Pods of the input and charge them to their quotas, except rejected manifests."""
+    pods, creator = facts.objects[Pod.kind], facts.creator
+    unapplied = list(filter(is_unapplied, pods)) if facts.admission.has_policy else []
+    for pod in filterfalse(is_unapplied, pods) if unapplied else pods:
+        _load_pod(facts, pod, nodes)
+    if facts.admission.has_policy:
+        creator.quotas.charge((*facts.pods.values(), *filter(is_terminal, pods)))
+        creator.add_existing_objects(facts.pods.values())
+    for pod in unapplied:
+        creation = creator.create_pod(pod)
+        if creation.rejections:
+            facts.rejected[_as_owner(pod)] = creation
+        else:
+            _load_pod(facts, pod, nodes)
+
+
+def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
+    if is_terminal(pod):
+        return
+    pod = at_counted_size(pod)
+    if not pod.metadata.name:
+        name = f"{pod.metadata.generate_name}{len(facts.pods)}"
+        pod = evolve(pod, metadata=evolve(pod.metadata, name=name))
+    if not pod.metadata.uid and (
+        not pod.spec.node_name or "priorityClassName" in pod.spec.rest or facts.admission.has_policy
+    ):
+        pod = evolve(pod, spec=admitted_spec_of(facts, pod))
+    key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
+    if is_deleting(pod) and node in nodes and is_silent(nodes[node]):
+        facts.assume(
+            "a Terminating pod on an unreachable node stays until the Node is deleted", key
+        )
+        pod = Pod(evolve(pod.metadata, deletion_timestamp=None), pod.spec, UNREADY_STATUS)
+        if owner.kind not in (
+            *NODE_BOUND_OWNERS,
+            "StatefulSet",
+        ):  # its replacement did not wait for it
+            facts.written_off.add(key)
+            meta = ObjectMeta(pod.metadata.name, pod.metadata.namespace)
+            pod, owner = evolve(pod, metadata=meta), _as_owner(pod)
+    elif is_deleting(pod):
+        facts.assume(ASSUME_TERMINATED, key)
+        if pod.metadata.finalizers and owner.kind != "Job":
+            facts.assume("finalizers that would block a drain are eventually removed", key)
+        if owner.kind != "StatefulSet" or owner in facts.workloads:
+            return  # its replacement exists, or is created from the template
+        meta = evolve(pod.metadata, deletion_timestamp=None)
+        pod = Pod(meta, evolve(pod.spec, node_name=""), PENDING_STATUS)
+    elif node and node not in nodes:
+        facts.assume("a pod bound to a missing node is deleted and recreated by its owner", key)
+        if owner.kind in (*NODE_BOUND_OWNERS, Pod.kind):
+            return
+        pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), PENDING_STATUS)
+    elif node and not status.ready and not _is_down(nodes[node]):
+        if status.conditions or not all(each.ready for each in status.container_statuses):
+            facts.assume(ASSUME_STAYS_UNREADY, key)
+            facts.unwell.add(key)
+        else:
+            facts.assume("a scheduled pod without status.conditions is ready", key)
+            pod = Pod(pod.metadata, pod.spec, READY_STATUS)
+    facts.enrol(pod, owner)
+
+
+def _owner_of(facts: PodIndex, pod: Pod) -> Owner:
+    """Return the pod's top-level owner. An orphan belongs to the workload that would adopt it."""
+    meta, reference = pod.metadata, controller_of(pod)
+    if MIRROR in meta.annotations:
+        return Owner(Node.kind, meta.namespace, pod.spec.node_name)
+    owner = (
+        _as_owner(pod)
+        if reference is None
+        else Owner(reference.kind, meta.namespace, reference.name)
+    )
+    if owner.kind == "ReplicaSet" and owner in facts.workloads:
+        above = controller_of(facts.workloads[owner])
+        return owner if above is None else Owner(above.kind, meta.namespace, above.name)
+    hashed = f"-{meta.labels.get('pod-template-hash')}"
+    if owner.kind == "ReplicaSet" and owner.name.endswith(hashed):
+        return Owner("Deployment", meta.namespace, owner.name.removesuffix(hashed))
+    if owner.kind == "ReplicaSet":
+        likely = Owner("Deployment", meta.namespace, owner.name.rpartition("-")[0])
+        if likely in facts.workloads:
+            return likely
+    if owner in facts.members:  # no workload adopted this owner's first pod
+        return owner
+    if owner.kind == "ReplicaSet" or (reference is None and not meta.uid):
+        for other, obj in facts.workloads.items():
+            if other.namespace == meta.namespace and matches(obj.spec.selector, meta.labels):
+                facts.assume(
+                    "a pod without a known owner belongs to the workload that selects it",
+                    key_of(pod),
+                )
+                return other
+    return owner
+
+
+def _create_missing_pods(
+    facts: PodIndex, workloads: Sequence[Workload], nodes: Mapping[str, Node]
+) -> tuple[list[Pod], list[Pod]]:
+    """Create the pods that workloads lack. Return those of DaemonSets, and the others."""
+    daemons: list[Pod] = []
+    replicas: list[Pod] = []
+    for workload in facts.creator.in_creation_order(workloads):
+        obj = workload.template_of
+        owner, before = _as_owner(obj), len(facts.pods)
+        if is_deleting(obj) or (owner.kind == "Job" and obj.metadata.uid):
+            continue
+        if owner.kind == "DaemonSet":
+            daemons += create_missing_daemon_pods(facts, owner, nodes.values())
+        else:
+            lacking = workload.active_replicas - len(facts.members.get(owner, ()))
+            replicas += create_replicas(facts, owner, lacking)
+        if len(facts.pods) > before:
+            facts.assume("pods missing from the input are created and scheduled first", str(owner))
+    return daemons, replicas
+
+
+def _default_spread_selectors(facts: PodIndex) -> dict[tuple[str, str, str], LabelSelector | None]:
+    """Return selectors for default topology spreading, from pod labels if a ReplicaSet is
+    unknown.
+    """
+    found: dict[tuple[str, str, str], LabelSelector | None] = {}
+    for owner, keys in facts.members.items():
+        pod = facts.pods[keys[-1]]
+        reference = controller_of(pod)
+        if reference is not None and reference.kind in ("ReplicaSet", "Deployment"):
+            found[reference.kind, owner.namespace, reference.name] = LabelSelector(
+                pod.metadata.labels
+            )
+    return found
+
+
+def _note_assumptions(cluster: PlannedCluster) -> None:
+    facts = cluster.facts
+    for owner, keys in facts.members.items():
+        if owner not in facts.workloads and owner.kind not in (*NODE_BOUND_OWNERS, Pod.kind):
+            facts.assume(
+                "an owner missing from the input keeps its current number of pods", str(owner)
+            )
+        name = facts.pods[keys[0]].spec.scheduler_name
+        if name not in facts.profiles:
+            facts.assume("custom schedulers behave like default-scheduler", name)
+        if any("ephemeral" in v for _, v in items_of(facts.pods[keys[0]].spec.rest, "volumes")):
+            facts.assume("ephemeral volumes can be provisioned on every node", str(owner))
+    for sentence, about in find_assumptions(facts.objects[Node.kind], list(facts.pods.values())):
+        facts.assume(sentence, about)
+    for plugin in custom_plugins():
+        if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
+            facts.assume(
+                "during planning, the Reserve, Permit, PreBind and Bind steps of plugins succeed",
+                plugin.name,
+            )
+    if cron_jobs := facts.objects["CronJob"]:
+        facts.assume("CronJobs start no Jobs during the operation", *map(key_of, cron_jobs))
+    if not facts.pods:
+        facts.assume("the nodes are empty, because the input has no pods or workloads")
+    for kind, names in facts.admission.missing.items():
+        facts.assume(f"a {kind} missing from the input has no effect on its pods", *sorted(names))
+    for owner, creation in facts.rejected.items():
+        lacking = f"{format_count(creation.wanted - creation.admitted, 'pod')} of {owner}"
+        facts.assume(
+            "pods that the API server rejects are not created",
+            f"{owner if owner.kind == Pod.kind else lacking} ({creation.rejections[0].message})",
+        )
+    if victims := [each.pod for each in cluster.steps if each.verb == "preempt"]:
+        facts.assume("pending pods preempt these pods before the operation starts", *victims)
+    if cluster.pending:
+        facts.assume(
+            "pods that are already unschedulable stay Pending until capacity is available",
+            *cluster.pending,
+        )
+    if not (facts.budgets or facts.operated):
+        facts.assume("no PodDisruptionBudget applies, because the input has none")
+    for budget in facts.objects["PodDisruptionBudget"]:
+        allowed = cluster.budget(key_of(budget)).status.disruptions_allowed
+        if budget.status.observed_generation and budget.status.disruptions_allowed != allowed:
+            facts.assume(
+                "disruptionsAllowed is computed from the pods, not read from the "
+                "PodDisruptionBudget's status",
+                key_of(budget),
+            )
+    if len(cluster.snapshot.nodes) > AT_LEAST:
+        facts.assume(
+            f"during planning, the scheduler picks the best of {SAMPLED_NODES} feasible nodes"
+        )
+
+
+def _with_devices(manifests: Manifests, facts: PodIndex) -> tuple[Any, ...]:
+    """Return the objects other than pods and nodes. DRA's count only if the devices are known."""
+    devices = device_objects(manifests, ()) if has_known_devices(manifests) else []
+    for kind in DEVICE_KINDS:
+        facts.objects[kind][:] = [obj for obj in devices if obj.kind == kind]
+    for what, name in list_device_assumptions(manifests) if devices else ():
+        facts.assume(what, name)
+    apart = (Pod.kind, Node.kind, *DEVICE_KINDS)
+    return (*(obj for obj in manifests.objects if obj.kind not in apart), *devices)

@@ -1,0 +1,158 @@
+"""Evaluates the loss of named nodes, of any K nodes, or of any one zone."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from itertools import combinations, islice, takewhile
+from math import comb
+
+from wavetank.checks.whatif import node_operations
+from wavetank.checks.whatif.evaluation import Evaluation, apply_to_fork
+from wavetank.checks.whatif.feasibility import (
+    check_placement_exists,
+    find_infeasible_loss,
+    find_nodes_beyond_solver,
+)
+from wavetank.checks.whatif.planner import PlannedCluster
+from wavetank.checks.whatif.problems import find_stranded_pods, has_succeeded
+from wavetank.checks.whatif.result import ScheduleStep, abbreviate_names
+from wavetank.core.support.errors import BadInput
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests.inventory.pod_index import Owner
+from wavetank.model.scheduler.volumes import TOPOLOGY
+
+MAX_MOVES_WITHOUT_SOLVER = 10_000
+"""Up to this many pod moves over all cases, every case is planned without the solver."""
+
+CASES_BEFORE_SOLVER = 20
+"""The number of cases that are planned before the solver is asked about all of them."""
+
+LossCase = tuple[str, Sequence[str]]
+"""A loss: its description and the names of its nodes."""
+
+
+def evaluate_named_loss(inquiry: Evaluation, names: Sequence[str]) -> None:
+    """Evaluate the simultaneous loss of these nodes."""
+    _evaluate_cases(inquiry, [(abbreviate_names(names), names)], 1)
+
+
+def evaluate_any_loss(inquiry: Evaluation, number: int) -> None:
+    """Evaluate every loss of ``number`` nodes, the fullest first.
+
+    Raises ``BadInput`` if the cluster has fewer nodes.
+    """
+    nodes = sorted(inquiry.base.snapshot.nodes, key=lambda info: -info.requested.get("cpu", 0))
+    unsure = find_nodes_beyond_solver(inquiry.base)
+    nodes.sort(key=lambda info: info.name not in unsure)
+    if not 1 <= number <= len(nodes):
+        raise BadInput(
+            f"lose {number}: expected a number from 1 to {len(nodes):,}; the cluster has "
+            f"{format_count(len(nodes), 'node')}"
+        )
+    every = comb(len(nodes), number)
+    moves = every * number * (1 + len(inquiry.base.facts.pods) // len(nodes))
+
+    def cases() -> Iterator[Sequence[str]]:
+        rest = combinations([info.name for info in nodes], number)
+        yield from islice(rest, CASES_BEFORE_SOLVER)
+        worst = (
+            find_infeasible_loss(inquiry, number)
+            if moves > MAX_MOVES_WITHOUT_SOLVER and every > CASES_BEFORE_SOLVER
+            else None
+        )
+        if worst:
+            yield worst
+        yield from takewhile(lambda names: worst != () or names[0] in unsure, rest)
+
+    _evaluate_cases(inquiry, ((abbreviate_names(names), names) for names in cases()), every)
+
+
+def evaluate_domain_loss(inquiry: Evaluation, label: str) -> None:
+    """Evaluate the loss of each set of nodes that share a value of the label.
+
+    ``zone`` and ``region`` stand for the topology labels. Raises ``BadInput`` if no node has the
+    label.
+    """
+    keys = dict(zip(("zone", "region"), TOPOLOGY, strict=True)).get(label, (label,))
+    domains: dict[str, list[str]] = defaultdict(list)
+    for info in inquiry.base.snapshot.nodes:
+        domains[next(filter(None, map(info.node.metadata.labels.get, keys)), "")].append(info.name)
+    if outside := domains.pop("", None):
+        inquiry.base.facts.assume(f"a node without the label {keys[0]} is never lost", *outside)
+    if not domains:
+        raise BadInput(f"lose {label}: no node has the label {keys[0]}")
+    largest_first = sorted(domains.items(), key=lambda each: -len(each[1]))
+    is_one_label = all(keys[0] in info.node.metadata.labels for info in inquiry.base.snapshot.nodes)
+    if is_one_label and len(inquiry.base.facts.pods) > MAX_MOVES_WITHOUT_SOLVER:
+        worst = find_infeasible_loss(inquiry, keys[0])
+        largest_first.sort(key=lambda each: each[1][0] not in (worst or ()))
+        if worst == ():
+            unsure = find_nodes_beyond_solver(inquiry.base)
+            largest_first[1:] = [each for each in largest_first[1:] if unsure & set(each[1])]
+    _evaluate_cases(
+        inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains)
+    )
+
+
+def _evaluate_cases(inquiry: Evaluation, cases: Iterable[LossCase], total: int) -> None:
+    """Plan the losses one at a time, stopping at the first that fails."""
+    base, answer = inquiry.base, inquiry.answer
+    steps: dict[tuple[str, str], ScheduleStep] = {}
+    outages: dict[Owner, None] = {}
+    skewed: list[Owner] = []
+    for number, (description, names) in enumerate(cases, 1):
+        event = partial(node_operations.lose, names)
+        after = apply_to_fork(base, event)
+        if not has_succeeded(base, after) or (
+            number <= CASES_BEFORE_SOLVER and not answer.warnings
+        ):
+            after = inquiry.play(event, f" without {description}", after)
+        if not has_succeeded(base, after):
+            answer.figures = (
+                f"without {description}, {format_count(len(after.pending), 'pod')} pending"
+            )
+            inquiry.judge(base, after, event)
+            inquiry.conclude(after.steps, after.outages)
+            check_placement_exists(inquiry, after)
+            others = [info.name for info in after.snapshot.nodes if not info.node.spec.taints]
+            inquiry.with_more_nodes(
+                after, event, names if description == abbreviate_names(names) else others
+            )
+            if total > 1:
+                answer.remedies = [
+                    f"{each}, for the loss of {description}" for each in answer.remedies
+                ]
+            return
+        if number <= CASES_BEFORE_SOLVER:
+            skewed += _find_blocked_by_lost_nodes(base, after, names)
+        steps.update({(each.verb, each.pod or each.node): each for each in after.steps})
+        outages.update(dict.fromkeys(after.outages))
+        of = f"{total:,}" if total < 10**12 else "at least 10^12"
+        answer.figures = f"{number:,} of {of} cases evaluated"
+        inquiry.tell(answer.figures)
+    del answer.warnings[3:]
+    if skewed:
+        answer.warnings.append(
+            "Pending until the lost Node objects are deleted, because topology spread "
+            "constraints still count them (set nodeTaintsPolicy: Honor to avoid this): "
+            f"{abbreviate_names(map(str, skewed))}"
+        )
+    inquiry.conclude(list(steps.values()), outages)
+    if total > 1:
+        answer.schedule = []
+
+
+def _find_blocked_by_lost_nodes(
+    base: PlannedCluster, after: PlannedCluster, names: Sequence[str]
+) -> list[Owner]:
+    """Return the owners whose pods stay pending until the lost Node objects are deleted."""
+    moved = {each.pod for each in after.steps if each.verb == "move"}
+    spread = {key for key in moved if base.facts.pods[key].spec.topology_spread_constraints}
+    event = partial(node_operations.make_unreachable, names)
+    return (
+        list(find_stranded_pods(base, apply_to_fork(base, event, after.order, spread)))
+        if spread
+        else []
+    )

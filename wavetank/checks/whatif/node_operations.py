@@ -1,0 +1,215 @@
+"""Node operations: drain, upgrade, remove, lose and add.
+
+Models ``kubectl drain --ignore-daemonsets`` and the surge upgrades of managed node pools. An
+operation continues until no pod moves. An eviction that is still rejected then is rejected forever,
+since nothing remains that could change its budget.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from itertools import count
+
+from wavetank.checks.whatif.planner import PlannedCluster
+from wavetank.checks.whatif.result import ScheduleStep
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import IS_READY, Node, NodeSpec, NodeStatus
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import Taint
+from wavetank.model.controllers.cordon_taint import with_cordon_taint
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.snapshot import NodeInfo, with_node, with_nodes, with_pods
+from wavetank.model.scheduler.spread import HOSTNAME
+
+UNREACHABLE = Taint("node.kubernetes.io/unreachable")
+
+TRANSIENT_TAINT_PREFIXES = (
+    "node.kubernetes.io/",
+    "node.cloudprovider.kubernetes.io/",
+    "ToBeDeletedByClusterAutoscaler",
+    "DeletionCandidateOfClusterAutoscaler",
+    "karpenter.sh/disrupt",
+    "aws-node-termination-handler/",
+    "cloud.google.com/impending-node-termination",
+)
+"""Key prefixes of taints that describe one machine's state, and not its node pool."""
+
+
+def cordon(cluster: PlannedCluster, name: str, *, is_on: bool = True) -> None:
+    """Cordon or uncordon the node, including the corresponding taint."""
+    node = cluster.node(name).node
+    cluster.set_node(with_cordon_taint(evolve(node, spec=evolve(node.spec, unschedulable=is_on))))
+    cluster.do(ScheduleStep("cordon" if is_on else "uncordon", name))
+
+
+def _begin_drain(cluster: PlannedCluster, name: str) -> None:
+    """Start a drain. Pods are listed once, so one that tolerates the cordon and returns is
+    ignored.
+    """
+    cluster.do(ScheduleStep("drain", name))
+    cluster.refused.update({key_of(pod): pod for pod in cluster.movable(name)})
+
+
+def find_blocked_nodes(cluster: PlannedCluster) -> set[str]:
+    """Return the nodes whose drain has not completed."""
+    return {pod.spec.node_name for pod in cluster.refused.values()}
+
+
+def drain(names: Sequence[str], cluster: PlannedCluster) -> None:
+    """Cordon all the nodes, then drain them one at a time."""
+    for name in names:
+        cordon(cluster, name)
+    for name in names:
+        _begin_drain(cluster, name)
+        cluster.evict()
+
+
+def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: PlannedCluster) -> None:
+    """Cordon the nodes and evict these pods one at a time, each after the last is replaced."""
+    for name in names:
+        cordon(cluster, name)
+    pods = {key_of(pod): pod for name in names for pod in cluster.movable(name)}
+    for key in keys:
+        cluster.refused[key] = pods[key]
+        cluster.evict()
+
+
+def remove(names: Sequence[str], cluster: PlannedCluster) -> None:
+    """Drain the nodes, and delete each once it is empty."""
+    drain(names, cluster)
+    _finish_drained_nodes(cluster, names, names)
+
+
+def upgrade_wave(names: Sequence[str], surge: int, cluster: PlannedCluster) -> None:
+    """Drain the nodes concurrently and independently.
+
+    The first ``surge`` nodes get a new node beforehand and are deleted. The others are uncordoned.
+    """
+    add(names[:surge], cluster)
+    for name in names:
+        cordon(cluster, name)
+    for name in names:
+        _begin_drain(cluster, name)
+    cluster.evict()
+    _finish_drained_nodes(cluster, names, names[:surge])
+
+
+def _finish_drained_nodes(
+    cluster: PlannedCluster, names: Sequence[str], removed: Sequence[str]
+) -> None:
+    left = set(names)
+    while empty := sorted(left - find_blocked_nodes(cluster)):
+        left.difference_update(empty)
+        for name in empty:
+            if name in removed:
+                cluster.do(ScheduleStep("remove", name))
+                _delete_node(cluster, name)
+            else:
+                cordon(cluster, name, is_on=False)
+        cluster.fresh = deque(empty)
+        cluster.settle()
+        cluster.evict()
+
+
+def lose(names: Sequence[str], cluster: PlannedCluster) -> None:
+    """Delete the nodes with their pods, ignoring disruption budgets."""
+    cluster.steps += [ScheduleStep("lose", name) for name in names]
+    for name in names:
+        _delete_node(cluster, name)
+    cluster.settle()
+
+
+def make_unreachable(names: Sequence[str], cluster: PlannedCluster) -> None:
+    """Lose the nodes but keep their Node objects, tainted, so that spread constraints count
+    them.
+    """
+    for name in names:
+        node = evolve(
+            cluster.node(name).node, spec=NodeSpec(taints=(UNREACHABLE,)), status=NodeStatus()
+        )
+        _delete_node(cluster, name)
+        cluster.snapshot = with_node(cluster.snapshot, NodeInfo(node))
+    cluster.settle()
+
+
+def _delete_node(cluster: PlannedCluster, name: str) -> None:
+    for pod in cluster.movable(name):
+        cluster.take_away(pod, "vanish")
+    for pod in cluster.node(name).pods:
+        cluster.take_away(pod, "", anew=False)
+    for pod in _pending_daemon_pods(cluster, name):
+        del cluster.pending[key_of(pod)]
+    cluster.snapshot = with_nodes(cluster.snapshot, {name: None})
+
+
+def _pending_daemon_pods(cluster: PlannedCluster, name: str) -> list[Pod]:
+    """Return the DaemonSet pods that do not fit on the node. On a new node they are placed
+    first.
+    """
+    return [
+        cluster.pending[k] for k in cluster.facts.unserved.get(name, ()) if k in cluster.pending
+    ]
+
+
+def clone_node(like: Node, name: str) -> Node:
+    """Return a new node of the same pool and zone, without transient taints and conditions."""
+    old_names = (like.metadata.name, like.metadata.labels.get(HOSTNAME))
+    host = name[-63:].lstrip("-.")  # the maximum length of a label value
+    labels = {
+        key: host
+        if value in old_names and key.endswith(("hostname", "node", "nodename"))
+        else value
+        for key, value in like.metadata.labels.items()
+    }
+    taints = tuple(t for t in like.spec.taints if not t.key.startswith(TRANSIENT_TAINT_PREFIXES))
+    return Node(
+        evolve(like.metadata, name=name, labels=FrozenMap(labels)),
+        NodeSpec(taints=taints),
+        evolve(like.status, conditions=(IS_READY,), images=()),
+    )
+
+
+def add(likes: Sequence[str], cluster: PlannedCluster) -> None:
+    """Add a copy of each node, with the same DaemonSet pods, devices and attach limits."""
+    for like in likes:
+        names = (f"{like}-new" + (f"-{number}" if number > 1 else "") for number in count(1))
+        name = next(each for each in names if cluster.snapshot.named(each) is None)
+        node, storage = clone_node(cluster.node(like).node, name), cluster.snapshot.storage
+        if storage is not None and like in storage.limits:
+            limits = FrozenMap(storage.limits).set(name, storage.limits[like])
+            cluster.snapshot = evolve(cluster.snapshot, storage=evolve(storage, limits=limits))
+        if (devices := cluster.snapshot.devices) is not None and like in devices.by_node:
+            devices = evolve(devices, by_node={**devices.by_node, name: devices.by_node[like]})
+            cluster.snapshot = evolve(cluster.snapshot, devices=devices)
+        add_node(cluster, node, daemon_pods_for(cluster, like), ScheduleStep("add", name, why=like))
+    if likes:
+        cluster.settle()
+
+
+def daemon_pods_for(cluster: PlannedCluster, like: str) -> list[Pod]:
+    """Return the pods of a node that every copy of it gets too."""
+    candidates = (*cluster.node(like).pods, *_pending_daemon_pods(cluster, like))
+    return [pod for pod in candidates if cluster.facts.stays(key_of(pod))]
+
+
+def add_node(
+    cluster: PlannedCluster, node: Node, copied: Sequence[Pod], step: ScheduleStep
+) -> None:
+    """Add a node with copies of these DaemonSet pods, without scheduling anything."""
+    name = node.metadata.name
+    daemons = [
+        evolve(
+            pod,
+            metadata=evolve(pod.metadata, name=f"{pod.metadata.name}-{name}"),
+            spec=evolve(pod.spec, node_name=name),
+        )
+        for pod in copied
+    ]
+    for pod in copied:
+        if pod.status.ready:
+            cluster.healthy.update(cluster.facts.guards.get(key_of(pod), ()))
+    cluster.snapshot = with_node(cluster.snapshot, with_pods(NodeInfo(node), daemons))
+    cluster.do(step)
+    cluster.fresh.append(name)

@@ -1,0 +1,326 @@
+"""Describes the problems and side effects that an operation leaves in a cluster."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from wavetank.checks.whatif.planner import PlannedCluster
+from wavetank.checks.whatif.result import Blocker, ScheduleStep, abbreviate_names
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.statements import (
+    Reason,
+    facts_of,
+)
+from wavetank.manifests.inventory.attachments import needs_attachment
+from wavetank.manifests.inventory.budgets import describe_limit
+from wavetank.manifests.inventory.pod_index import Owner, PodIndex
+from wavetank.manifests.inventory.quotas import format_quota_amount
+from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.carried import items_of
+from wavetank.model.api.claims import modes_of
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import format_amount
+from wavetank.model.cluster.taken_over import is_silent
+from wavetank.model.scheduler.snapshot import pod_requests
+
+WITHIN_LIMIT_RANGE = "set requests and limits within the namespace's LimitRange"
+
+DEFAULT_ADVICE = "add a suitable node, or relax the pod's scheduling constraints"
+
+ADVICE_BY_REASON = (
+    (
+        Reason.POD_SECURITY,
+        "correct these fields in the pod template, or lower the namespace's level",
+    ),
+    (Reason.QUOTA_EXCEEDED, "raise the quota: the running pods already exceed it"),
+    (
+        Reason.QUOTA_UNSPECIFIED,
+        "set the resources that the quota requires, in the pod template or a LimitRange",
+    ),
+    (Reason.LIMITS, WITHIN_LIMIT_RANGE),
+    (Reason.POOL_LIMIT, "raise the NodePool's spec.limits"),
+    (Reason.REJECTED, "change the pod template so that the API server admits its pods"),
+    (
+        Reason.SPREAD,
+        "set nodeTaintsPolicy: Honor or whenUnsatisfiable: ScheduleAnyway (by default, a "
+        "cordoned node still counts as a topology domain)",
+    ),
+    (
+        Reason.ANTI_AFFINITY,
+        "keep one more node than replicas, or use preferred instead of required anti-affinity",
+    ),
+    (Reason.ATTACH_LIMIT, "add a node: the other nodes are at their volume attach limit"),
+    (Reason.VOLUME_INACCESSIBLE, "add capacity on a node that can access the pod's volume"),
+    (Reason.NO_CAPACITY, "add a node, or lower the pod's resource requests"),
+    (Reason.ORDERED_READY, "fix that pod first, or set podManagementPolicy: Parallel"),
+)
+"""The advice for a pending pod, by the first of these reasons that applies."""
+
+
+def find_stranded_pods(before: PlannedCluster, after: PlannedCluster) -> dict[Owner, list[str]]:
+    """Return the newly pending pods by owner, beyond the number that were pending before.
+
+    StatefulSet members are not interchangeable, so one that starts does not offset another.
+    """
+    owners = after.facts.owners
+    found: dict[Owner, list[str]] = defaultdict(list)
+    for key in after.pending:
+        if key not in before.pending:
+            found[owners[key]].append(key)
+    for key in before.pending:
+        if (
+            key not in after.pending
+            and found.get(owners[key])
+            and owners[key].kind != "StatefulSet"
+        ):
+            found[owners[key]].pop()
+    return {owner: keys for owner, keys in found.items() if keys}
+
+
+def has_succeeded(before: PlannedCluster, after: PlannedCluster) -> bool:
+    """Return whether every drain has completed and every displaced pod has a node."""
+    return not after.refused and not find_stranded_pods(before, after)
+
+
+def find_problems(before: PlannedCluster, after: PlannedCluster) -> Iterator[Blocker]:
+    """Yield a problem for each budget that blocks a drain and each workload that lacks pods.
+
+    Their schedules contain only the final steps.
+    """
+    held: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    for key, pod in after.refused.items():
+        node = after.node(pod.spec.node_name).node
+        held[() if is_silent(node) else after.facts.guards[key]].append(key)
+    for budgets, keys in held.items():
+        yield _describe_blocked_drain(after, budgets, keys)
+    waiting = find_stranded_pods(before, after).values()
+    reported = (k for keys in waiting for k in keys if after.facts.guards.get(k, ("",)) not in held)
+    yield from describe_unschedulable(after, reported)
+
+
+def describe_unschedulable(cluster: PlannedCluster, pending: Iterable[str]) -> Iterator[Blocker]:
+    """Yield a problem for each owner's pending pods. Unmanaged pods are grouped by their needs."""
+    groups: dict[Any, list[str]] = defaultdict(list)
+    for key in pending:
+        pod = cluster.pending[key]
+        shape = pod_requests(pod), pod.spec.node_selector, pod.spec.affinity
+        groups[cluster.facts.owners[key] if cluster.is_managed(pod) else shape].append(key)
+    for keys in groups.values():
+        owner, last = cluster.facts.owners[keys[0]], cluster.waiting(keys[0])
+        wanted = pod_requests(cluster.pending[keys[0]]).discard("pods")
+        requested = ", ".join(f"{name} {format_amount(name, n)}" for name, n in wanted.items())
+        relation = "like" if owner.kind == Pod.kind else "of"
+        title = f"cannot schedule {format_count(len(keys), 'pod')} {relation} {owner}"
+        why = f"requests per pod: {requested or 'none'}"
+        yield Blocker(
+            "unschedulable", str(owner), title, why, _advice_for(last.why), tuple(keys), (last,)
+        )
+
+
+def _advice_for(statement: str) -> str:
+    reasons = facts_of(statement).reasons
+    return next((text for reason, text in ADVICE_BY_REASON if reason in reasons), DEFAULT_ADVICE)
+
+
+def describe_rejected_pods(facts: PodIndex, owner: Owner, existing: int) -> Iterator[Blocker]:
+    """Yield a problem for each reason why the owner cannot grow beyond its ``existing`` pods."""
+    creation, quotas = facts.rejected[owner], facts.creator.quotas
+    for rejection in creation.rejections:
+        stops = f"limits {owner} to {format_count(existing + rejection.admitted, 'replica')}"
+        why, advice = rejection.message, _advice_for(rejection.message)
+        if rejection.quota is None:
+            yield Blocker("admission", str(owner), f"admission control {stops}", why, advice)
+            continue
+        quota, about = rejection.quota, f"ResourceQuota {key_of(rejection.quota)}"
+        for name in rejection.exceeded[:1]:
+            each = rejection.usage[key_of(quota), name]
+            before = quotas.used(quota, name) - each * creation.admitted
+            amounts = (
+                format_quota_amount(name, n) for n in (quotas.hard(quota)[name], before, each)
+            )
+            why = "{}: limited to {}, used {}, requested per pod {}".format(name, *amounts)
+            advice = "raise the quota"
+        yield Blocker("quota", about, f"{about} {stops}", why, advice)
+
+
+def _describe_blocked_drain(
+    cluster: PlannedCluster, budgets: Sequence[str], keys: Sequence[str]
+) -> Blocker:
+    nodes = [cluster.refused[key].spec.node_name for key in keys]
+    if not budgets:
+        title = f"the drain of {abbreviate_names(nodes)} never completes"
+        why = "the kubelet is unreachable, so evicted pods stay Terminating"
+        advice = (
+            "use kubectl drain --skip-wait-for-delete-timeout, or delete the Node (see whatif lose)"
+        )
+        return Blocker("unreachable", f"Node {nodes[0]}", title, why, advice, tuple(keys))
+    about = f"PodDisruptionBudget {' and '.join(budgets)}"
+    ending: list[ScheduleStep] = []
+    if len(budgets) > 1:
+        response = "HTTP 500, the pod has more than one PodDisruptionBudget"
+        why = (
+            "the Eviction API rejects a pod selected by several PodDisruptionBudgets, even if "
+            "they all allow a disruption"
+        )
+        advice = "change the selectors so that only one PodDisruptionBudget selects each pod"
+    else:
+        status, guards = cluster.budget(budgets[0]).status, cluster.facts.guards
+        response = (
+            "HTTP 429, the disruption budget needs "
+            f"{format_count(status.desired_healthy, 'healthy pod')}"
+        )
+        response += f" and has {status.current_healthy}"
+        pending = [key for key in cluster.pending if budgets[0] in guards.get(key, ())]
+        ending = [cluster.waiting(key) for key in pending[:1]]
+        why, advice = _explain_blocking_budget(cluster, budgets[0], keys[0], ending)
+    ending.append(ScheduleStep("refuse", nodes[0], keys[0], response))
+    how_long = (
+        "until the Job finishes" if cluster.facts.owners[keys[0]].kind == "Job" else "indefinitely"
+    )
+    title = f"the drain of {abbreviate_names(nodes)} is blocked {how_long} by {about}"
+    return Blocker("budget", about, title, why, advice, tuple(keys), tuple(ending))
+
+
+def _explain_blocking_budget(
+    cluster: PlannedCluster, name: str, key: str, waiting: Sequence[ScheduleStep]
+) -> tuple[str, str]:
+    """Return why the budget will never allow another disruption, and advice."""
+    facts, budget = cluster.facts, cluster.budget(name)
+    spec, status = budget.spec, budget.status
+    rule = describe_limit(budget, "=")
+    if spec.min_available is None and spec.max_unavailable is None:
+        return (
+            "the PodDisruptionBudget sets neither minAvailable nor maxUnavailable",
+            "set maxUnavailable: 1",
+        )
+    if name in facts.uncountable or not status.expected_pods:
+        owner = facts.uncountable.get(name, facts.owners[key])
+        return (
+            f"{rule} requires a replica count, but {owner} has none",
+            "set minAvailable to an integer",
+        )
+    if status.desired_healthy >= status.expected_pods:
+        more = f", or run more than {format_count(status.desired_healthy, 'replica')}"
+        return (
+            f"{rule} with {format_count(status.expected_pods, 'replica')} allows 0 disruptions, "
+            "even when all pods are healthy",
+            "set maxUnavailable: 1" + (more if isinstance(spec.min_available, int) else ""),
+        )
+    if waiting:
+        return f"{rule} allows 0 disruptions while a pod is unschedulable", _advice_for(
+            waiting[0].why
+        )
+    unwell = sorted(each for each in facts.unwell if name in facts.guards.get(each, ()))
+    policy = (
+        ""
+        if cluster.refused[key].status.ready
+        else ", or set unhealthyPodEvictionPolicy: AlwaysAllow"
+    )
+    which = (
+        f"are not ready: {abbreviate_names(unwell)}"
+        if unwell
+        else "are missing or on unavailable nodes"
+    )
+    return f"{rule} allows 0 disruptions because some pods {which}", f"fix those pods first{policy}"
+
+
+def find_unmanaged_evictions(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Iterator[Blocker]:
+    """Yield a problem if ``kubectl drain`` would refuse to evict pods without a controller."""
+    bare = [s for s in steps if s.verb == "evict" and facts.owners[s.pod].kind == Pod.kind]
+    if bare:
+        yield Blocker(
+            "unmanaged",
+            f"Pod {bare[0].pod}",
+            f"kubectl refuses to drain {abbreviate_names(each.node for each in bare)}",
+            f"no controller would recreate {abbreviate_names(each.pod for each in bare)}",
+            "use --force, which deletes such pods permanently",
+            tuple(each.pod for each in bare),
+        )
+
+
+def find_warnings(
+    facts: PodIndex, steps: Sequence[ScheduleStep], outages: Iterable[Owner]
+) -> Iterator[str]:
+    """Yield the side effects of an operation, which apply even if it works."""
+    verbs = ("evict", "vanish", "preempt")
+    gone = {s.pod: s for s in steps if s.verb in verbs and s.pod in facts.owners}
+    evicted = [(key, facts.pods[key]) for key, each in gone.items() if each.verb == "evict"]
+    found: dict[str, Iterable[str]] = {
+        "temporarily without a ready pod": map(str, outages),
+        "preempted by higher-priority pods": (each.pod for each in steps if each.verb == "preempt"),
+        "no controller recreates these pods": (k for k in gone if facts.owners[k].kind == Pod.kind),
+        "pods are recreated only after the lost Node is deleted or tainted out-of-service": (
+            str(facts.owners[key])
+            for key, each in gone.items()
+            if each.verb == "vanish" and facts.owners[key].kind == "StatefulSet"
+        ),
+        "pods that share a ReadWriteOnce claim can start on only one node (Multi-Attach error)": (
+            _find_shared_claims(facts, steps)
+        ),
+        "Job is interrupted": (
+            str(facts.owners[key]) for key in gone if facts.owners[key].kind == "Job"
+        ),
+        "Job fails permanently, because a disrupted pod counts against its backoffLimit": (
+            _find_failing_jobs(facts, gone)
+        ),
+        "emptyDir data is lost (kubectl drain --delete-emptydir-data)": (
+            str(facts.owners[key])
+            for key, pod in evicted
+            if any("emptyDir" in each for _, each in items_of(pod.spec.rest, "volumes"))
+        ),
+        "the drain waits for the finalizers of these pods": (
+            key
+            for key, pod in evicted
+            if pod.metadata.finalizers and facts.owners[key].kind != "Job"
+        ),
+        (
+            "rescheduled onto the drained node, because they tolerate the unschedulable taint"
+        ): _find_returned_pods(steps),
+        "Pending until a drained node is uncordoned or removed": (
+            str(facts.owners[k]) for k in _find_delayed_pods(steps)
+        ),
+    }
+    for sentence, about in found.items():
+        if names := abbreviate_names(about):
+            yield f"{sentence}: {names}"
+
+
+def _find_failing_jobs(facts: PodIndex, gone: Iterable[str]) -> Iterator[str]:
+    """Yield the disrupted Jobs with no retry left and no pod failure policy to ignore it."""
+    for owner in dict.fromkeys(facts.owners[key] for key in gone):
+        job = facts.workloads.get(owner) if owner.kind == "Job" else None
+        if job and not job.spec.pod_failure_policy and job.status.failed >= job.spec.backoff_limit:
+            yield str(owner)
+
+
+def _find_shared_claims(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Iterator[str]:
+    """Yield the moved ReadWriteOnce claims that several pods use. The scheduler ignores this."""
+    placed = (facts.pods[each.pod] for each in steps if each.verb in ("move", "bind"))
+    if moved := {key for pod in placed for key in claims_of(pod)}:
+        users = Counter(key for pod in facts.pods.values() for key in set(claims_of(pod)) & moved)
+        for claim in facts.objects["PersistentVolumeClaim"]:
+            is_shared = users[key_of(claim)] > 1 and set(modes_of(claim)) == {"ReadWriteOnce"}
+            if is_shared and needs_attachment(facts.admission.manifests, claim):
+                yield key_of(claim)
+
+
+def _find_returned_pods(steps: Iterable[ScheduleStep]) -> Iterator[str]:
+    cordoned: dict[str, bool] = {}
+    for step in steps:
+        if step.verb in ("cordon", "uncordon"):
+            cordoned[step.node] = step.verb == "cordon"
+        elif step.verb == "move" and cordoned.get(step.node):
+            yield step.pod
+
+
+def _find_delayed_pods(steps: Iterable[ScheduleStep]) -> Iterator[str]:
+    finished, evicted_at = 0, dict[str, int]()
+    for step in steps:
+        finished += step.verb in ("uncordon", "remove")
+        if step.verb == "evict":
+            evicted_at[step.pod] = finished
+        elif step.verb == "move" and evicted_at.pop(step.pod, finished) < finished:
+            yield step.pod

@@ -1,0 +1,288 @@
+"""A cluster simulated in the model: kubectl, API server, controllers, scheduler and kubelets.
+
+Node operations become user actions. Evictions, replacements, preemptions and bindings are only
+recorded from API events. This module decides just two things: which component runs next, and that
+the replacement of an unready pod is unready too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Sequence
+from typing import Any, Self
+
+from wavetank.checks.whatif.driver import EventDriver
+from wavetank.checks.whatif.initial_state import InitialStateBuilder, daemon_set_reference
+from wavetank.checks.whatif.minimal_spec import pin_to_node
+from wavetank.checks.whatif.planner import POD_ORDERS, PlannedCluster
+from wavetank.checks.whatif.result import ScheduleStep
+from wavetank.invariants.statements import (
+    restate,
+    state_rejection,
+)
+from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.apiserver.requests import Bind, Create, Evict
+from wavetank.model.client.observed import Answered, MakesRoom
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.servers import Compact
+from wavetank.model.cluster.users import Cordon, DeletePod, Drain, RemoveNode, Uncordon
+from wavetank.model.controllers.binding import BINDER
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.disruption import DISRUPTION
+from wavetank.model.controllers.job.controller import JOB
+from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
+from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.scheduler.scheduler import SCHEDULER
+
+USER_ACTIONS = {"cordon": Cordon, "drain": Drain, "uncordon": Uncordon, "remove": RemoveNode}
+
+IDLE_WAITS = (10, 310, 310)
+"""The waits, in seconds without any pod change, after which the state is final.
+
+By then kubectl has retried, the scheduler has flushed its queue, and a Job's longest back-off has
+expired.
+"""
+
+
+class CannotRun(Exception):
+    """The model rejects something in the input. The message says what."""
+
+
+class SimulatedCluster(PlannedCluster):
+    """The cluster ``base`` as a state of the model, stepped by ``driver``.
+
+    ``tell(cluster)`` is called on every eviction and binding. Any method that takes steps may raise
+    :class:`CannotRun`.
+    """
+
+    def __init__(self, base: PlannedCluster, tell: Callable[[SimulatedCluster], None]) -> None:
+        vars(self).update(vars(base.fork()))
+        self.tell, self._seeding = tell, InitialStateBuilder(base)
+        self.driver = EventDriver(self._seeding.config(), self._see)
+        self.evictions = self._changes = 0
+        self._stands_for = FrozenMap[str, str]()  # replacement's key to the original's
+        self._vacant = FrozenMap[str, tuple[str, ...]]()  # by workload, the pods to replace
+        self._forbidden = FrozenMap[str, str]()  # by workload, why creation is rejected
+        self._touched: dict[tuple[str, str], None] = {}  # (node, pod) for kubelets to sync
+        self._unfit: tuple[Hashable, set[Hashable]] = None, set()  # revision, unschedulable shapes
+        self._preemptor = ""
+        self._round()
+
+    def fork(self) -> Self:
+        other = super().fork()
+        other.driver, other._touched = self.driver.fork(other._see), dict(self._touched)
+        other._unfit = None, set()
+        return other
+
+    def plan(self) -> PlannedCluster:
+        planned = PlannedCluster.__new__(PlannedCluster)
+        vars(planned).update(vars(self))
+        return planned
+
+    def do(self, step: ScheduleStep) -> None:
+        super().do(step)
+        driver = self.driver
+        if step.verb in ("add", "provision"):
+            self._add(step.node, step.why)
+            return
+        driver.try_step(USER_ACTIONS[step.verb](step.node))
+        driver.work(CORDON_TAINT.name)
+        if step.verb == "remove":  # as the pod garbage collector would after a minute
+            pods = driver.plane.informers[Pod.kind][KUBECTL].objects
+            unserved = (k for k in self.facts.unserved.get(step.node, ()) if k in self.pending)
+            for key in (*pods.nodes.get(step.node, ()), *unserved):
+                driver.try_step(DeletePod(key, force=True))
+
+    def _add(self, name: str, like: str) -> None:
+        info, limits = self.node(name), self.driver.plane.object("CSINode", like)
+        meta = ObjectMeta(name, "", labels=info.node.metadata.labels)
+        self.driver.add(Node(meta, info.node.spec, info.node.status))
+        if limits is not None:
+            self.driver.apply(evolve(limits, metadata=ObjectMeta(name, "")))
+        for number, each in enumerate(self.driver.plane.objects("ResourceSlice")):
+            if (spec := each.spec.rest).get("nodeName") == like:
+                pool = spec["pool"].set("name", f"{name}/{spec['pool']['name']}")
+                copy = evolve(each.spec, rest=spec.update({"nodeName": name, "pool": pool}))
+                self.driver.apply(
+                    evolve(each, metadata=ObjectMeta(f"{name}-{number}", ""), spec=copy)
+                )
+        for pod in info.pods:
+            self._make_daemon(pod, name)
+
+    def _make_daemon(self, pod: Pod, bound_to: str = "") -> None:
+        was, spec = pod.metadata, pin_to_node(self._seeding.spec_of(pod), pod.spec.node_name)
+        owners = (daemon_set_reference("daemons"),)
+        meta = ObjectMeta(was.name, was.namespace, labels=was.labels, owner_references=owners)
+        self.driver.apply(Pod(meta, evolve(spec, node_name=bound_to)))
+
+    def evict(self) -> None:
+        self.settle()
+
+    def settle(self) -> None:
+        """Run all components until no pod changes, even after waiting for retries and back-offs."""
+        driver, waits = self.driver, list(IDLE_WAITS)
+        while True:
+            revision, changes = driver.plane.store.revision, self._changes
+            self._round()
+            if changes != self._changes:
+                waits = list(IDLE_WAITS)
+            if revision != driver.plane.store.revision or self.provision():
+                continue
+            if not waits or not (self.replaced or driver.plane.processes[KUBECTL].later):
+                break
+            driver.take(PassTime(waits.pop(0)))
+        driver.try_step(Compact())
+
+    def _round(self) -> None:
+        driver = self.driver
+        driver.work(KUBECTL)
+        self._kubelets()
+        driver.work(RESOURCE_QUOTA.name)
+        makers = (REPLICA_SET, STATEFUL_SET, JOB)
+        turns = [(each.name, str(key)) for each in makers for key in driver.queue(each.name)]
+        for name, key in sorted(turns, key=lambda turn: self._place(turn[1])):
+            if name == STATEFUL_SET.name or not any(map(self.waits_for, self._missed(key))):
+                driver.work(name, [key])
+        self._scheduler()
+        driver.work(BINDER.name)
+        self._kubelets()
+        driver.work(DISRUPTION.name)
+
+    def _missed(self, workload: str) -> Sequence[Pod]:
+        """Return the next pod that the workload has to replace, if any."""
+        return [self.pending[key] for key in self._vacant.get(workload, ())[:1]]
+
+    def _place(self, workload: str) -> Any:
+        """Return the sort key that makes workloads create their pods in the planned order."""
+        return [POD_ORDERS[self.order](pod) for pod in self._missed(workload)], workload
+
+    def _scheduler(self) -> None:
+        """Schedule by priority. Skip pods equal to one that has just been found unschedulable."""
+        driver, name = self.driver, SCHEDULER.name
+        now = driver.plane.store.revision
+        if self._unfit[0] != now:
+            self._unfit = now, set()
+        for key in map(str, sorted(driver.queue(name), key=self._rank)):
+            pod, before = driver.plane.object(Pod.kind, key), driver.plane.processes[name].memory
+            shape = pod and (pod.metadata.namespace, pod.metadata.labels, pod.spec)
+            if shape not in self._unfit[1] or key in before.nominated or key in before.assumed:
+                driver.work(name, [key])
+                failed = driver.plane.processes[name].memory.failed.get(key)
+                if failed and failed != before.failed.get(key) and not failed.is_error:
+                    self._unfit[1].add(shape)
+
+    def _rank(self, key: Hashable) -> int:
+        pod = self.driver.plane.object(Pod.kind, str(key))
+        return 0 if pod is None else -pod.spec.priority
+
+    def _kubelets(self) -> None:
+        """Sync the changed pods. Containers start and stop instantly."""
+        driver = self.driver
+        while self._touched:
+            touched, self._touched = self._touched, {}
+            for node, key in touched:
+                kubelet, pod = kubelet_of(node), driver.plane.object(Pod.kind, key)
+                first = self._stands_for.get(key, key)
+                is_unwell = first in self.facts.unwell and pod is not None and not is_deleting(pod)
+                never_starts = is_unwell and self.facts.pods[first].status.phase == "Pending"
+                if never_starts or key not in driver.queue(kubelet):
+                    continue
+                driver.work(kubelet, [key])
+                if pod is None or is_unwell:
+                    continue
+                for each in () if is_deleting(pod) else pod.spec.init_containers:
+                    if each.restart_policy != "Always" and driver.try_step(FinishContainer(key)):
+                        driver.work(kubelet, [key])
+                if driver.try_step(StopContainer(key) if is_deleting(pod) else BecomeReady(key)):
+                    driver.work(kubelet, [key])
+
+    def _see(self, seen: Observation) -> None:
+        if isinstance(seen, ApiEvent) and seen.kind == Pod.kind:
+            self._changes += 1
+            if seen.obj.spec.node_name:
+                self._touched[seen.obj.spec.node_name, seen.key] = None
+            self._write_down(seen)
+        elif isinstance(seen, MakesRoom):
+            self._preemptor = self._stands_for.get(seen.pod, seen.pod)
+        elif isinstance(seen, Answered) and not seen.response.ok:
+            code, why = seen.response.code, seen.response.message
+            if isinstance(seen.request, Create) and self._is_admission_error(seen.request, code):
+                why = state_rejection(seen.response)
+                self._forbidden = self._forbidden.set(_controller_key(seen.request.obj), why)
+            elif code in (400, 422):
+                raise CannotRun(f"the API server rejects a request from {seen.process}: {why}")
+
+    def _is_admission_error(self, request: Create, code: int) -> bool:
+        """Return whether the error is a rejection by admission, and not a flaw of the seeded pod.
+
+        A LimitRange's defaults can also make a pod invalid (422).
+        """
+        vacant = self._vacant.get(_controller_key(request.obj), ())
+        return code == 403 or (code == 422 and any(key in self.rejected for key in vacant))
+
+    def _write_down(self, seen: ApiEvent) -> None:
+        pod, key = seen.obj, self._stands_for.get(seen.key, seen.key)
+        workload = _controller_key(pod)
+        if seen.verb == "created":
+            vacant = self._vacant.get(workload, ())
+            if pod.metadata.generate_name:
+                key = vacant[0]
+                self._stands_for = self._stands_for.set(seen.key, key)
+            left = tuple(each for each in vacant if each != key)
+            self._vacant = (
+                self._vacant.set(workload, left) if left else self._vacant.discard(workload)
+            )
+        elif isinstance(seen.request, Bind):
+            self.bind(key, self.pending[key], pod.spec.node_name)
+            self.tell(self)
+        elif (seen.verb == "deleted" or is_deleting(pod)) and not is_deleting(seen.before):
+            self._leaves(seen, key)
+        elif is_terminal(pod) and not is_deleting(pod) and not self.facts.stays(key):
+            raise CannotRun(
+                f"{seen.by} marks the replacement of {key} as Failed: {pod.status.reason}"
+            )
+        if seen.verb == "deleted":
+            self.refused.pop(key, None)
+            self._stands_for = self._stands_for.discard(seen.key)
+            if seen.by != KUBECTL and key in self.pending and self.facts.stays(key):
+                self._make_daemon(self.pending[key])
+
+    def _leaves(self, seen: ApiEvent, key: str) -> None:
+        is_evicted, is_preempted = isinstance(seen.request, Evict), seen.by == SCHEDULER.name
+        if self.facts.stays(key) and not is_preempted:
+            return
+        if not is_preempted and seen.by != KUBECTL:
+            raise CannotRun(f"{seen.by} deletes {key}")
+        pod = next(p for p in self.node(seen.obj.spec.node_name).pods if key_of(p) == key)
+        verb = "evict" if is_evicted else "preempt" if is_preempted else "vanish"
+        self.take_away(pod, verb, self._preemptor * is_preempted, anew=self.is_managed(pod))
+        if key in self.pending and not self.facts.stays(key):
+            workload = _controller_key(seen.obj)
+            self._vacant = self._vacant.set(workload, (*self._vacant.get(workload, ()), key))
+        self.evictions += is_evicted
+        self.tell(self)
+
+    def budget(self, key: str) -> PodDisruptionBudget:
+        found: PodDisruptionBudget = self.driver.plane.object(PodDisruptionBudget.kind, key)
+        return found
+
+    def held_back(self, pod: Pod) -> str:
+        for workload, why in self._forbidden.items():
+            if key_of(pod) in self._vacant.get(workload, ()):
+                return restate(f"it cannot be created: {why}", why)
+        return super().held_back(pod)
+
+
+def _controller_key(pod: Pod) -> str:
+    owner = controller_of(pod)
+    return "" if owner is None else f"{pod.metadata.namespace}/{owner.name}"

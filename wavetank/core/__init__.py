@@ -1,0 +1,9 @@
+"""What every use of wavetank needs: the registry of models, runs, traces and extensions.
+
+``runs`` steps a model and checks the invariants, ``traces`` saves and replays a run, and ``models``
+registers the models that ``extensions`` add to. ``variants`` and ``defects`` are the catalogues of
+configurations and of injectable bugs. ``support`` holds errors, deadlines and other utilities.
+
+May import: ``model`` and ``invariants``. The registry names a model's view and its generator as
+``module:name``, and loads them on demand.
+"""

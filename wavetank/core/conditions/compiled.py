@@ -1,0 +1,122 @@
+"""Compilation of instrumented modules, with a cache on disk.
+
+A cache file is in the source's ``__pycache__`` or, if that is not writable, in the user's cache
+directory. It starts with a hash of its inputs and contents, and is replaced atomically.
+"""
+
+from __future__ import annotations
+
+import marshal
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import cache
+from hashlib import sha256
+from importlib.machinery import SourceFileLoader
+from importlib.util import MAGIC_NUMBER
+from pathlib import Path
+from types import CodeType
+from typing import NamedTuple
+
+from wavetank.core.conditions.goals import Site
+from wavetank.core.conditions.instrument import SPECULATION_PARAMETER, instrument
+
+_HASH_SIZE = sha256().digest_size
+
+
+class CompiledModule(NamedTuple):
+    """An instrumented module.
+
+    - ``pairs``: the original and the instrumented code of each function that has probes.
+    - ``goal_count``: the number of goals.
+    - ``packed_sites``: the marshalled sites, which a search does not need to load.
+    """
+
+    pairs: list[tuple[CodeType, CodeType]]
+    goal_count: int
+    packed_sites: bytes
+
+    def sites(self) -> list[Site]:
+        """Return the instrumented expressions, in the order of their goals."""
+        sites: list[Site] = marshal.loads(self.packed_sites)
+        return sites
+
+
+@cache
+def compiled_module(filename: str, thorough: bool) -> CompiledModule:
+    """Return the instrumented code of a source file, from the cache if that is up to date."""
+    source = Path(filename).read_bytes()
+    inputs = _transformer_hash() + os.fsencode(filename) + bytes([0, thorough]) + source
+    for path in _cache_paths(filename, thorough):
+        with suppress(OSError):
+            stored = path.read_bytes()
+            if stored[:_HASH_SIZE] == sha256(inputs + stored[_HASH_SIZE:]).digest():
+                return CompiledModule(*marshal.loads(stored[_HASH_SIZE:]))
+    compiled = _compile(source, filename, thorough)
+    payload = marshal.dumps(tuple(compiled))
+    contents = sha256(inputs + payload).digest() + payload
+    for path in _cache_paths(filename, thorough):
+        if _write(path, contents):
+            break
+    return compiled
+
+
+def _compile(source: bytes, filename: str, thorough: bool) -> CompiledModule:
+    tree, sites = instrument(source, filename, thorough)
+    pairs = []
+    original = SourceFileLoader("module", filename).get_code("module")
+    if sites and original is not None:
+        probed = _functions(compile(tree, filename, "exec", dont_inherit=True))
+        for place, olds in _functions(original).items():
+            news = probed.get(place, [])
+            if len(olds) == len(news):
+                pairs += [(old, new) for old, new in zip(olds, news, strict=True) if old != new]
+    return CompiledModule(pairs, sum(len(site[3]) for site in sites), marshal.dumps(sites))
+
+
+def _functions(module: CodeType) -> dict[object, list[CodeType]]:
+    """Group a module's code objects by name, line and free variables. Lambdas can share these."""
+    found: dict[object, list[CodeType]] = {}
+    for code in _nested(module):
+        found.setdefault((code.co_qualname, code.co_firstlineno, code.co_freevars), []).append(code)
+    return found
+
+
+def _nested(code: CodeType) -> Iterator[CodeType]:
+    for each in code.co_consts:
+        if isinstance(each, CodeType) and SPECULATION_PARAMETER not in each.co_varnames:
+            yield each
+            yield from _nested(each)
+
+
+@cache
+def _transformer_hash() -> bytes:
+    """Return a hash of the interpreter's version and of the code that determines the output."""
+    names = ("compiled.py", "goals.py", "instrument.py", "syntax.py")
+    sources = b"".join(Path(__file__).with_name(name).read_bytes() for name in names)
+    return sha256(MAGIC_NUMBER + f"{sys.version}{sys.flags.optimize}".encode() + sources).digest()
+
+
+def _cache_paths(filename: str, thorough: bool) -> Iterator[Path]:
+    source = Path(filename)
+    name = f"{source.stem}.{sys.implementation.cache_tag}.{'thorough' if thorough else 'fast'}"
+    yield source.parent / "__pycache__" / f"{name}.probes"
+    with suppress(RuntimeError):  # the user has no home directory
+        home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+        place = sha256(os.fsencode(filename)).hexdigest()[:16]
+        yield home / "wavetank" / "conditions" / f"{name}.{place}.probes"
+
+
+def _write(path: Path, contents: bytes) -> bool:
+    """Replace a file atomically, and return whether that succeeded."""
+    temporary = path.with_name(f"{path.name}.{os.getpid()}")
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        temporary.write_bytes(contents)
+        temporary.replace(path)
+    except OSError:
+        with suppress(OSError):
+            temporary.unlink()
+        return False
+    return True

@@ -1,0 +1,196 @@
+"""Bug catalogue: finds defects by name, and injects one into the model temporarily.
+
+A replacement takes effect wherever a model module refers to the original function by a global name,
+so ``from model.raft.commit import may_commit`` is replaced too. Caches of model functions are
+cleared on entry and exit, because they would keep results of the other version.
+"""
+
+from __future__ import annotations
+
+import inspect
+import pkgutil
+import re
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from functools import cache
+from importlib import import_module
+from types import ModuleType
+from typing import Any
+
+import wavetank.core.defects as room
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.core.defects.source_edit import apply_edits, edited_code
+from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.model.interface import Model
+
+_NON_DEFECT_MODULES = ("bank", "confirmations", "defect", "former_text", "source_edit")
+
+_user_defects: dict[str, tuple[Defect, str]] = {}
+"""User-defined defects by id, each with the source location that added it."""
+
+
+def all_defects() -> tuple[Defect, ...]:
+    """Return the built-in defects, followed by the user-defined ones."""
+    return (*_builtin_defects(), *(defect for defect, _ in _user_defects.values()))
+
+
+def is_user_defect(defect: Defect) -> bool:
+    """Return whether a defect is user-defined."""
+    return defect.id in _user_defects
+
+
+def register_defect(defect: Defect, place: str) -> None:
+    """Register a user-defined defect.
+
+    Raises ``ValueError`` if its id or name is invalid or taken, or if it cannot be injected.
+    """
+    if not re.fullmatch(r"[\w.-]+", defect.id):
+        raise ValueError(f"invalid defect id {defect.id!r}: expected letters and digits, like 'X1'")
+    others = (
+        *_builtin_defects(),
+        *(d for d, at in _user_defects.values() if (d.id, at) != (defect.id, place)),
+    )
+    for other in others:
+        if {defect.id.lower(), defect.name.lower()} & {other.id.lower(), other.name.lower()}:
+            raise ValueError(
+                f"defect {other.id} ({other.name}) already exists; choose a different id and name"
+            )
+    for each in defect.replaces:
+        try:
+            wanted = inspect.signature(_original_function(each))
+        except (ImportError, LookupError) as error:
+            raise ValueError(str(error)) from None
+        if len(inspect.signature(each.by).parameters) != len(wanted.parameters):
+            raise ValueError(
+                f"the replacement for {each.function} has the wrong number of parameters; "
+                f"expected: {', '.join(wanted.parameters)}"
+            )
+    try:
+        edited_code(defect.edits)
+    except (ImportError, LookupError, SyntaxError) as error:
+        raise ValueError(str(error)) from None
+    _user_defects[defect.id] = defect, place
+
+
+@cache
+def _builtin_defects() -> tuple[Defect, ...]:
+    """Return all built-in defects, sorted by letter and number (R1, R2, ... R10)."""
+    found = []
+    for module in pkgutil.walk_packages(room.__path__, f"{room.__name__}."):
+        if not module.ispkg and module.name.rpartition(".")[2] not in _NON_DEFECT_MODULES:
+            found.append(import_module(module.name).DEFECT)
+    return tuple(sorted(found, key=lambda d: (d.id[0], int(d.id[1:]))))
+
+
+def defect_named(name: str) -> Defect:
+    """Return the defect with this id (``R1``) or name (``commit-previous-term``), ignoring case.
+
+    Raises ``BadInput`` with the nearest names if there is none.
+    """
+    known: dict[str, Defect] = {}
+    for defect in all_defects():
+        known[defect.id.lower()] = known[defect.name.lower()] = defect
+    found = known.get(name.lower())
+    if found is None:
+        words = [word for each in all_defects() for word in (each.id, each.name)]
+        raise BadInput(
+            f"unknown defect {truncate_name(name)!r}{did_you_mean(name, words)}; run `wavetank "
+            "defects` to list them"
+        )
+    return found
+
+
+def is_applicable_to(defect: Defect, layer: Model[Any]) -> bool:
+    """Return whether a model includes the component that the defect is in."""
+    return defect.layer in {layer.name, *(component.name for component in layer.components)}
+
+
+def _model_modules() -> list[ModuleType]:
+    """Return the model's modules, and those of packages in which user defects replace functions."""
+    user_packages = {
+        r.module.partition(".")[0] for d, _ in _user_defects.values() for r in d.replaces
+    }
+    prefixes = ("wavetank.model.", *(f"{package}." for package in user_packages - {"wavetank"}))
+    return _modules_in(prefixes)
+
+
+def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
+    return [m for name, m in sys.modules.copy().items() if m and f"{name}.".startswith(prefixes)]
+
+
+def _clear_caches() -> None:
+    forget_initial_states()
+    for module in _modules_in(
+        ("wavetank.model.", "wavetank.invariants.", "wavetank.search.walks.", "wavetank.stateful.")
+    ):
+        namespace = vars(module)
+        for name in _cache_names_in(module, len(namespace)):
+            clear = getattr(namespace.get(name), "cache_clear", None)
+            if clear is not None:
+                clear()
+
+
+@cache
+def _cache_names_in(module: ModuleType, _size: int) -> tuple[str, ...]:
+    """Return the names of a module's cached functions. ``_size`` invalidates this as it grows."""
+    items = vars(module).items()
+    return tuple(
+        n for n, value in items if not isinstance(value, type) and hasattr(value, "cache_clear")
+    )
+
+
+def _original_function(replacement: Replacement) -> Any:
+    module = import_module(replacement.module)
+    try:
+        return getattr(module, replacement.function)
+    except AttributeError:
+        raise LookupError(
+            f"{replacement.module} has no function {replacement.function!r}; update the defect's "
+            "Replacement to name a function that exists"
+        ) from None
+
+
+def _restore_late_imports(pairs: Iterable[tuple[Any, Any]], early: set[ModuleType]) -> None:
+    """Restore the original functions in modules that were first imported during the injection."""
+    originals = {id(by): original for original, by in pairs}
+    for module in set(_model_modules()) - early:
+        for name, value in list(vars(module).items()):
+            if id(value) in originals:
+                setattr(module, name, originals[id(value)])
+
+
+@contextmanager
+def put_back(defect: Defect | None) -> Iterator[None]:
+    """Inject ``defect`` into the model for the duration of the block. None injects nothing.
+
+    Raises ``LookupError`` if the model lacks a function that the defect replaces.
+    """
+    swapped: list[tuple[ModuleType, str, Any]] = []
+    pairs: list[tuple[Any, Any]] = []
+    already_imported: set[ModuleType] = set()
+    if defect is not None:
+        pairs = [(_original_function(r), r.by) for r in defect.replaces]
+        already_imported = set(_model_modules())
+        _clear_caches()  # first, because a replaced function's cache can no longer be found
+        wanted = {id(original) for original, _ in pairs}
+        for module in already_imported:
+            if wanted.isdisjoint(map(id, vars(module).values())):
+                continue
+            for name, value in list(vars(module).items()):
+                for original, by in pairs:
+                    wraps_it = module.__name__ == getattr(by, "__module__", "")
+                    if value is original and (not wraps_it or by.__module__ == value.__module__):
+                        swapped.append((module, name, original))
+                        setattr(module, name, by)
+    edits = () if defect is None else defect.edits
+    try:
+        with apply_edits(edits):
+            yield
+    finally:
+        for module, name, original in swapped:
+            setattr(module, name, original)
+        if swapped or edits:
+            _restore_late_imports(pairs, already_imported)
+            _clear_caches()

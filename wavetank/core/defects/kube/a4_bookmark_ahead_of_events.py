@@ -1,0 +1,34 @@
+"""A4: a lagging watch cache is considered fresh, and serves lists that must come from etcd."""
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.model.apiserver.options import EXACT, ListOptions
+from wavetank.model.assembled.kube import STOCK
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.reader import READER
+
+WITH_READER = KubeConfig(
+    controllers=tuple(each.name for each in (*STOCK, READER)),
+    api_servers=2,
+    faults=KubeConfig().faults.set("stall api server", 1),
+)
+
+
+def is_for_the_cache(options: ListOptions) -> bool:
+    """Bug: serve consistent lists too, as if a progress notification had confirmed freshness."""
+    return options.match != EXACT
+
+
+DEFECT = Defect(
+    id="A4",
+    name="bookmark-ahead-of-events",
+    title="An early progress notification makes an API server treat its stale watch cache as "
+    "fresh, so a consistent LIST returns stale data.",
+    source="etcd issue 15220, Kubernetes KEP-2340",
+    model="kube",
+    breaks=("list_honours_requested_resource_version",),
+    faults="a stalled API server",
+    config=WITH_READER,
+    replaces=(
+        Replacement("wavetank.model.apiserver.listing", "is_for_the_cache", is_for_the_cache),
+    ),
+)

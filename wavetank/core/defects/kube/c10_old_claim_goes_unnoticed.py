@@ -1,0 +1,47 @@
+"""C10: a StatefulSet that is scaled down and up again waits for a claim that is already gone."""
+
+from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet, StatefulSetSpec
+from wavetank.model.api.wire import freeze
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+
+_WEB = web_deployment().spec
+_SIZE = {"requests": {"storage": "1Gi"}}
+_CLAIM = freeze(
+    {
+        "metadata": {"name": "data"},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": _SIZE},
+    }
+)
+
+DEFECT = Anomaly(
+    id="C10",
+    name="sts-stale-claim-gone-unnoticed",
+    title="A StatefulSet waits for an old PersistentVolumeClaim to be deleted, but does not watch "
+    "claims, so the pod is never recreated.",
+    source="kubernetes pkg/controller/statefulset/stateful_set.go; KEP-1847",
+    model="kube",
+    breaks=("statefulset_scales_up_after_pvc_deletion",),
+    holds=("statefulset_converges", "statefulset_scales_in_ordinal_order"),
+    faults="none (the garbage collector is slower than the controller)",
+    config=KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(
+            StatefulSet(
+                ObjectMeta("web"),
+                StatefulSetSpec(
+                    1,
+                    _WEB.selector,
+                    _WEB.template,
+                    volume_claim_templates=(_CLAIM,),
+                    persistent_volume_claim_retention_policy=ClaimRetention(when_scaled="Delete"),
+                ),
+            ),
+        ),
+        scales=(0, 1),
+        images=(),
+        max_user_operations=4,
+        controllers=("statefulset-controller", "scheduler", "sets-garbage-collector"),
+    ),
+)

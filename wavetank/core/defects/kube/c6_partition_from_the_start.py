@@ -1,0 +1,33 @@
+"""C6: with a nonzero start ordinal, a StatefulSet's partition counts from that ordinal."""
+
+from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.stateful_set import (
+    Ordinals,
+    PartitionedUpdate,
+    StatefulSet,
+    StatefulSetSpec,
+    StatefulSetUpdateStrategy,
+)
+from wavetank.model.cluster.config import KubeConfig, web_deployment
+
+_WEB = web_deployment().spec
+_SPEC = StatefulSetSpec(
+    2,
+    _WEB.selector,
+    _WEB.template,
+    update_strategy=StatefulSetUpdateStrategy(rolling_update=PartitionedUpdate(3)),
+    ordinals=Ordinals(2),
+)
+
+DEFECT = Anomaly(
+    id="C6",
+    name="sts-start-ordinal-partition",
+    title="A StatefulSet's partition counts from the start ordinal, so with ordinals.start=2 and "
+    "partition=3, pod 3 is not updated.",
+    source="kubernetes/kubernetes issue 128529",
+    model="kube",
+    breaks=("statefulset_updates_all_ordinals_from_partition",),
+    holds=("statefulset_converges", "statefulset_updates_in_reverse_ordinal_order"),
+    config=KubeConfig(objects=(StatefulSet(ObjectMeta("web"), _SPEC),)),
+)

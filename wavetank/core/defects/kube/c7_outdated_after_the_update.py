@@ -1,0 +1,42 @@
+"""C7: a StatefulSet pod deleted during an update is recreated at the old revision for good."""
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetStatus
+from wavetank.model.cluster.config import KubeConfig, web_deployment
+from wavetank.model.controllers.stateful_set import controller
+
+_ORIGINAL_OUTDATED = controller.outdated
+_WEB = web_deployment().spec
+
+
+def outdated(sync: controller.Sync) -> list[Pod]:
+    """Bug: report no outdated pods once the update is complete, as all existing pods were new."""
+    return [] if sync.current is sync.versions.wanted else _ORIGINAL_OUTDATED(sync)
+
+
+def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
+    """Bug: ignore missing pods when deciding whether the update is complete."""
+    return status.updated_replicas == status.replicas == status.ready_replicas
+
+
+DEFECT = Defect(
+    id="C7",
+    name="sts-delete-during-rollout",
+    title="A StatefulSet pod is recreated at the old revision just as the update is marked "
+    "complete, and is never updated.",
+    source="kubernetes/kubernetes issue 70442",
+    model="kube",
+    breaks=("statefulset_converges", "statefulset_status_matches_cache"),
+    faults="none (a pod is recreated as the update completes)",
+    config=KubeConfig(
+        objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(2, _WEB.selector, _WEB.template)),),
+        bad_images=(),
+        max_user_operations=6,
+    ),
+    replaces=(
+        Replacement("wavetank.model.controllers.stateful_set.controller", "outdated", outdated),
+        Replacement("wavetank.model.controllers.stateful_set.status", "is_complete", is_complete),
+    ),
+)

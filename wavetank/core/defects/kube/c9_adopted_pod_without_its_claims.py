@@ -1,0 +1,47 @@
+"""C9: a StatefulSet adopts a pod that lacks one of its volumes, and cannot fix the pod."""
+
+from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
+from wavetank.model.api.wire import Json, freeze
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.frozen_map import FrozenMap
+
+_WEB = web_deployment().spec
+
+
+def _claim(name: str) -> Json:
+    size = {"requests": {"storage": "1Gi"}}
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": size}
+    return freeze({"metadata": {"name": name}, "spec": spec})
+
+
+def _with_claims(*names: str) -> StatefulSet:
+    claims = tuple(map(_claim, names))
+    spec = StatefulSetSpec(1, _WEB.selector, _WEB.template, volume_claim_templates=claims)
+    return StatefulSet(ObjectMeta("web"), spec)
+
+
+DEFECT = Anomaly(
+    id="C9",
+    name="sts-adopt-mismatched-claims",
+    title="A recreated StatefulSet with an additional claim template adopts an old pod, and "
+    "retries forever to add a volume, which the API server rejects.",
+    source="kubernetes/kubernetes issue 141876",
+    model="kube",
+    breaks=("statefulset_adopted_pod_gets_volumes",),
+    holds=("statefulset_converges", "statefulset_scales_in_ordinal_order"),
+    faults="none (a user orphans the pods and adds a claim template)",
+    config=KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(_with_claims("data"),),
+        edits=(_with_claims("data", "log"),),
+        scales=(),
+        images=(),
+        max_user_operations=4,
+        faults=FrozenMap(),
+        controllers=("statefulset-controller", "scheduler", "sets-garbage-collector"),
+        rare_user_operations=True,
+        warm_up=4,
+    ),
+)

@@ -1,0 +1,48 @@
+"""D2: a kubelet rejects a DaemonSet pod, which is recreated immediately, in an endless loop."""
+
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.client.asks import Ask
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.controllers.daemon_set.placing import Plan
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.program import Program
+
+
+def without_hot_loop(
+    owner: DaemonSet, plan: Plan, now: int
+) -> Program[Ask, Any, tuple[Plan, int | None]]:
+    """Bug: delete failed pods immediately, without backoff."""
+    yield from ()
+    return plan, None
+
+
+_WEB = web_deployment().spec
+_NODE = example_node("n1", "zone-a")
+_TINY = evolve(_NODE, status=evolve(_NODE.status, allocatable=FrozenMap({"cpu": 100, "pods": 10})))
+_TEMPLATE = evolve(_WEB.template, spec=evolve(_WEB.template.spec, node_name="n1"))
+
+DEFECT = Defect(
+    id="D2",
+    name="ds-kubelet-reject-hotloop",
+    title="A kubelet rejects a DaemonSet pod for insufficient resources, and the controller "
+    "recreates it in an endless loop without backoff.",
+    source="kubernetes/kubernetes issues 30628 and 43846",
+    model="kube",
+    breaks=("daemonset_replaces_failed_pods_with_backoff",),
+    faults="none (a node that is too small, and pods that bypass the scheduler)",
+    config=KubeConfig(
+        nodes=(_TINY,),
+        objects=(DaemonSet(ObjectMeta("web"), DaemonSetSpec(_WEB.selector, _TEMPLATE)),),
+    ),
+    replaces=(
+        Replacement(
+            "wavetank.model.controllers.daemon_set.controller", "without_hot_loop", without_hot_loop
+        ),
+    ),
+)

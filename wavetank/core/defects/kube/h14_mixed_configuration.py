@@ -1,0 +1,44 @@
+"""H14: after a ConfigMap changes, the pods of a Deployment see different versions for a time."""
+
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.defects.kube.h13_multi_attach import with_volume
+from wavetank.core.variants.building_blocks import with_template
+from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.wire import freeze
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+
+def web_config_map(colour: str) -> ConfigMap:
+    """Return the ConfigMap ``web`` with this value."""
+    return ConfigMap(ObjectMeta("web"), data=FrozenMap({"colour": colour}))
+
+
+_WEB = with_volume(web_deployment(2), {"configMap": {"name": "web"}})
+_POD = _WEB.spec.template.spec
+_MOUNTS = freeze([{"name": _POD.rest["volumes"][0]["name"], "mountPath": "/etc/web"}])
+_MOUNTING = tuple(evolve(c, rest=c.rest.set("volumeMounts", _MOUNTS)) for c in _POD.containers)
+
+DEFECT = Anomaly(
+    id="H14",
+    name="configmap-propagation",
+    title="Each kubelet refreshes a changed ConfigMap on its own schedule, so replicas temporarily "
+    "see different versions.",
+    source="Kubernetes documentation: ConfigMaps, mounted ConfigMaps are updated automatically",
+    model="kube",
+    breaks=("replicas_see_same_config_version",),
+    holds=("mounted_config_eventually_updates",),
+    faults="none (kubelets sync at different times)",
+    config=KubeConfig(
+        nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
+        objects=(web_config_map("blue"), with_template(_WEB, containers=_MOUNTING)),
+        edits=(web_config_map("green"),),
+        images=(),
+        scales=(),
+        faults=FrozenMap(),
+        max_user_operations=1,
+        warm_up=4,
+    ),
+)

@@ -1,0 +1,46 @@
+"""H15: a node loses a label, and its restarted kubelet rejects running pods that require it."""
+
+from attrs import evolve
+
+from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.node import Node
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.frozen_map import FrozenMap
+
+
+def with_labels(node: Node, **labels: str) -> Node:
+    """Return the node with these labels added."""
+    metadata = evolve(node.metadata, labels=node.metadata.labels.update(labels))
+    return evolve(node, metadata=metadata)
+
+
+MINIMAL_CONTROLLERS = ("deployment-controller", "replicaset-controller", "scheduler")
+"""The components needed to run pods. With few processes, a crash hits a kubelet more often."""
+
+N1 = example_node("n1", "zone-a")
+_WEB = web_deployment(1)
+_SPEC = evolve(_WEB.spec.template.spec, node_selector=FrozenMap({"disk": "ssd"}))
+ON_SSD = evolve(_WEB, spec=evolve(_WEB.spec, template=evolve(_WEB.spec.template, spec=_SPEC)))
+"""A Deployment whose pods require nodes with the label ``disk=ssd``."""
+
+DEFECT = Anomaly(
+    id="H15",
+    name="kubelet-restart-refuses-running-pods",
+    title="A restarted kubelet rejects running pods whose required node label has since been "
+    "removed.",
+    source="kubernetes/kubernetes issues 123859 and 124586",
+    model="kube",
+    breaks=("kubelet_never_rejects_running_pod",),
+    holds=("kubelet_rejects_only_pods_that_do_not_fit",),
+    faults="a kubelet crash",
+    config=KubeConfig(
+        nodes=(with_labels(N1, disk="ssd"),),
+        objects=(ON_SSD,),
+        edits=(N1,),
+        images=(),
+        scales=(),
+        faults=FrozenMap({"crash process": 4}),
+        controllers=MINIMAL_CONTROLLERS,
+        warm_up=4,
+    ),
+)

@@ -1,0 +1,38 @@
+"""J1: the repair loop frees the IP of a Service that is being created, and another gets it."""
+
+from attrs import evolve
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.frozen_map import FrozenMap
+
+
+def is_leaked(times: int) -> bool:
+    """Bug: treat an unused address as leaked immediately, as before Kubernetes 1.6."""
+    return True
+
+
+WEB = Service(ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),)))
+DNS = evolve(WEB, metadata=ObjectMeta("dns"), spec=evolve(WEB.spec, cluster_ip="10.0.0.17"))
+
+DEFECT = Defect(
+    id="J1",
+    name="address-repaired-too-early",
+    title="The repair loop frees the cluster IP of a Service that is still being created, so two "
+    "Services get the same IP.",
+    source="kubernetes/kubernetes issue 37488, fixed by 39206",
+    model="kube",
+    breaks=("service_cluster_ips_and_node_ports_are_unique",),
+    faults="none (a repair pass between two writes)",
+    config=KubeConfig(
+        nodes=(),
+        objects=(),
+        edits=(WEB, DNS),
+        controllers=("address-repair", "endpointslice-controller"),
+        faults=FrozenMap(),
+        gives_addresses=True,
+    ),
+    replaces=(Replacement("wavetank.model.controllers.address_repair", "is_leaked", is_leaked),),
+)

@@ -1,0 +1,30 @@
+"""K4: a candidate overwrites the Lease even if it has changed since the candidate read it."""
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.core.defects.kube.k1_lease_two_leaders import leader_election_config
+from wavetank.model.api.coordination import LeaseSpec
+from wavetank.model.apiserver.requests import Update
+from wavetank.model.client.candidacy import Candidacy
+from wavetank.model.client.leader_election import lease_of
+
+
+def change(candidacy: Candidacy, record: LeaseSpec) -> Update:
+    """Bug: update without a resourceVersion, so the write never conflicts."""
+    return Update(lease_of(candidacy, record))
+
+
+DEFECT = Defect(
+    id="K4",
+    name="lease-without-version",
+    title="Two candidates read a free Lease, both update it without a resourceVersion, and both "
+    "become leader.",
+    source="client-go tools/leaderelection: updates carry the resourceVersion; a variant",
+    model="kube",
+    breaks=(
+        "leader_is_unique_unless_responses_are_slow",
+        "lease_transitions_increment_on_new_holder",
+    ),
+    faults="a leader that releases its Lease or crashes",
+    config=leader_election_config(stop_leader=1, crash_process=1),
+    replaces=(Replacement("wavetank.model.client.leader_election", "change", change),),
+)

@@ -1,0 +1,41 @@
+"""L4: an autoscaler without a scale-down window removes new pods before their CPU usage counts."""
+
+from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.autoscaling import (
+    HorizontalPodAutoscaler,
+    HorizontalPodAutoscalerSpec,
+    ScaleTarget,
+)
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.wire import freeze
+from wavetank.model.cluster.config import KubeConfig, web_deployment
+from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+_WEB = web_deployment(1)
+_LOADED = evolve(_WEB.metadata, annotations=FrozenMap({f"{LOAD}cpu": "840m"}))
+_NO_WINDOW = freeze({"scaleDown": {"stabilizationWindowSeconds": 0}})
+
+DEFECT = Anomaly(
+    id="L4",
+    name="hpa-flaps-without-window",
+    title="An autoscaler without a scale-down window flaps, because new pods take load before "
+    "their CPU usage counts.",
+    source="pkg/controller/podautoscaler/replica_calculator.go",
+    model="kube",
+    breaks=("hpa_converges_to_target_utilization",),
+    holds=("hpa_replicas_match_metrics",),
+    faults="none",
+    config=KubeConfig(
+        objects=(
+            evolve(_WEB, metadata=_LOADED),
+            HorizontalPodAutoscaler(
+                ObjectMeta("web"),
+                HorizontalPodAutoscalerSpec(
+                    ScaleTarget("Deployment", "web"), 1, 5, behavior=_NO_WINDOW
+                ),
+            ),
+        )
+    ),
+)

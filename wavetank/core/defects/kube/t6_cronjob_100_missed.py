@@ -1,0 +1,35 @@
+"""T6: a CronJob that has missed more than 100 schedules never starts a Job again."""
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.cluster.config import KubeConfig, batch_job
+from wavetank.model.controllers.cron_job.clock import Zone
+from wavetank.model.controllers.cron_job.schedule import Schedule
+
+MAX_MISSED_SCHEDULES = 100
+
+
+def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
+    """Bug: return the latest missed time, but give up if there are too many to iterate over."""
+    since = cron.status.last_schedule_time
+    at = times.after(cron.metadata.creation_timestamp if since is None else since, zone)
+    latest, count = None, 0
+    while at is not None and at <= now and count <= MAX_MISSED_SCHEDULES:
+        latest, at, count = at, times.after(at, zone), count + 1
+    return None if count > MAX_MISSED_SCHEDULES else latest
+
+
+_JOB = JobTemplate(spec=batch_job(JobSpec()).spec)
+
+DEFECT = Defect(
+    id="T6",
+    name="cronjob-100-missed",
+    title="A CronJob that has missed more than 100 scheduled times never starts a Job again.",
+    source="kubernetes/kubernetes issue 42649",
+    model="kube",
+    breaks=("cronjob_resumes_after_missed_schedules",),
+    faults="none (time passes while the controller is not running)",
+    replaces=(Replacement("wavetank.model.controllers.cron_job.controller", "missed", missed),),
+    config=KubeConfig(objects=(CronJob(ObjectMeta("tick"), CronJobSpec("@every 2s", _JOB)),)),
+)

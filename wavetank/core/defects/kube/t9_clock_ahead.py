@@ -1,0 +1,28 @@
+"""T9: a CronJob is scheduled by its controller's clock, so a fast clock starts Jobs early."""
+
+from wavetank.core.defects.defect import Anomaly
+from wavetank.core.variants.building_blocks import minimal_config
+from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.cluster.config import batch_job
+
+_TICK = CronJobSpec("* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec))
+
+DEFECT = Anomaly(
+    id="T9",
+    name="cronjob-clock-skew",
+    title="A CronJob controller whose clock is ahead starts a Job early, and records a "
+    "lastScheduleTime in the future.",
+    source="pkg/controller/cronjob/utils.go",
+    model="kube",
+    breaks=("cronjob_never_starts_job_early",),
+    holds=("cronjob_creates_one_job_per_scheduled_time",),
+    faults="a clock jump",
+    config=minimal_config(
+        CronJob(ObjectMeta("tick"), _TICK),
+        nodes=1,
+        max_user_operations=0,
+        faults={"skew clock": 1},
+        controllers=("cronjob-controller",),
+    ),
+)

@@ -1,0 +1,38 @@
+"""U110191: The kubelet stops probing a terminating pod, which stays Ready after it has stopped
+responding.
+"""
+
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U110191",
+    name="kubelet-no-readiness-while-terminating",
+    title="The kubelet stops probing a terminating pod, which stays Ready after it has "
+    "stopped responding.",
+    source="kubernetes/kubernetes pull 110191",
+    model="kube",
+    breaks=("readiness_probes_continue_during_termination",),
+    faults="a readiness probe fails during the grace period",
+    edits=(
+        SourceEdit(
+            "wavetank.model.kubelet.stopping",
+            "stop",
+            "yield from note_verdicts(pod, (yield Inspect()).pods[uid], now)",
+            "(yield Inspect()).pods[uid]",
+        ),
+        SourceEdit(
+            "wavetank.model.kubelet.stopping",
+            "stop",
+            "is_probed or not (sandbox.is_known and is_deleting(pod))",
+            "not is_deleting(pod)",
+        ),
+        SourceEdit(
+            "wavetank.model.kubelet.stopping",
+            "stop",
+            "min((deadline - now, *until_probes_turn(pod, sandbox, now)))",
+            "deadline - now",
+        ),
+    ),
+    is_benchmark=True,
+)

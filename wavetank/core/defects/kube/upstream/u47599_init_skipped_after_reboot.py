@@ -1,0 +1,24 @@
+"""U47599: After a node reboots, a pod starts without running its init containers again."""
+
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
+
+DEFECT = Defect(
+    id="U47599",
+    name="kubelet-init-skipped-after-reboot",
+    title="After a node reboots, a pod's containers start without its init containers running"
+    " again.",
+    source="kubernetes/kubernetes pull 47599",
+    model="kube",
+    breaks=("kubelet_keeps_pod_history_across_reboot",),
+    faults="a node with an initialized pod loses power",
+    edits=(
+        SourceEdit(
+            "wavetank.model.kubelet.starting",
+            "found_again",
+            'run.stage == "init" and pod.spec.restart_policy != "Never"',
+            'run.stage == "init" and last.exit_code and pod.spec.restart_policy != "Never"',
+        ),
+    ),
+    is_benchmark=True,
+)

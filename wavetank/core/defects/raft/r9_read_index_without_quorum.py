@@ -1,0 +1,27 @@
+"""R9: a leader serves a read without confirming its leadership with a quorum."""
+
+from attrs import evolve
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.node import Node
+from wavetank.model.raft.read import answer_read
+from wavetank.model.sorts import MemberId
+
+
+def begin_read(node: Node, context: str, origin: MemberId) -> Node:
+    """Bug: respond immediately, without a round of heartbeats."""
+    return answer_read(node, origin, context, node.commit)
+
+
+DEFECT = Defect(
+    id="R9",
+    name="read-index-without-quorum",
+    title="A leader serves a read without first confirming its leadership with a quorum.",
+    source="Raft dissertation, section 6.4 step 3",
+    model="raft",
+    config=evolve(REPLICATION_ONLY, reads=4, proposals=0, terms=3),
+    breaks=("raft_read_index_is_linearizable",),
+    faults="a leader that does not know that it has been deposed",
+    replaces=(Replacement("wavetank.model.raft.read", "begin_read", begin_read),),
+)

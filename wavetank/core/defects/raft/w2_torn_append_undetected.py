@@ -1,0 +1,26 @@
+"""W2: after a crash, a half-written log record is accepted as complete."""
+
+from attrs import evolve
+
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.disk import Record
+from wavetank.model.raft.group.group import REPLICATION_ONLY
+
+
+def is_whole(record: Record) -> bool:
+    """Bug: never verify the checksum."""
+    return True
+
+
+DEFECT = Defect(
+    id="W2",
+    name="torn-append-undetected",
+    title="After a crash, a member accepts a half-written log entry as complete.",
+    source="variant; etcd server/storage/wal checks a rolling CRC of every record",
+    model="raft",
+    config=evolve(REPLICATION_ONLY, faults=FrozenMap({"tear": 1, "crash": 1, "drop": 1})),
+    breaks=("log_matching", "leader_completeness", "state_machine_safety"),
+    faults="a crash in the middle of a write",
+    replaces=(Replacement("wavetank.model.raft.group.disk", "is_whole", is_whole),),
+)

@@ -1,0 +1,94 @@
+"""Source edits: a defect written as a change to the text of one model function.
+
+Most real bugs are one missing condition in a long function. An edit states only that difference.
+The function's code object is swapped, so the edit also reaches methods and the references that a
+``Controller`` holds.
+"""
+
+from __future__ import annotations
+import __future__
+
+import inspect
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from functools import reduce
+from importlib import import_module
+from types import CodeType, FunctionType
+
+from wavetank.core.defects.former_text import present_text
+from wavetank.model.values import frozen
+
+
+@frozen
+class SourceEdit:
+    """Replaces the text ``old`` with ``new`` in ``function`` of ``module``.
+
+    ``function`` is a top-level function, or ``Class.method``. ``old`` must occur in it exactly
+    once. ``new`` may use the module's global names, and may import others. Both may use
+    the names of an earlier release.
+    """
+
+    module: str
+    function: str
+    old: str
+    new: str
+
+
+def edited_code(edits: Iterable[SourceEdit]) -> dict[FunctionType, CodeType]:
+    """Return the new code of each edited function.
+
+    Raises ``LookupError`` if a function or its old text does not exist.
+    """
+    sources: dict[FunctionType, str] = {}
+    for edit in edits:
+        function = _function_of(edit)
+        source = sources.get(function) or inspect.getsource(function)
+        old, new = present_text(edit.old, edit.new, function, source)
+        if (count := source.count(old)) != 1:
+            raise LookupError(
+                f"{edit.module}.{edit.function} contains {edit.old!r} {count} times; update the "
+                "defect's SourceEdit to quote text that occurs once"
+            )
+        sources[function] = source.replace(old, new)
+    return {function: _compile(function, source) for function, source in sources.items()}
+
+
+@contextmanager
+def apply_edits(edits: Iterable[SourceEdit]) -> Iterator[None]:
+    """Apply the edits for the duration of the block."""
+    replacements = edited_code(edits)
+    originals = {function: function.__code__ for function in replacements}
+    try:
+        for function, code in replacements.items():
+            function.__code__ = code
+        yield
+    finally:
+        for function, code in originals.items():
+            function.__code__ = code
+
+
+def _function_of(edit: SourceEdit) -> FunctionType:
+    try:
+        outermost, *members = edit.function.split(".")
+        found = getattr(import_module(edit.module), outermost)  # which may be a former name
+        found = reduce(inspect.getattr_static, members, found)
+    except AttributeError:
+        found = None
+    function = inspect.unwrap(getattr(found, "fget", found))  # type: ignore[arg-type]
+    if not isinstance(function, FunctionType):
+        raise LookupError(
+            f"{edit.module} has no function {edit.function!r}; update the defect's SourceEdit to "
+            "name a function that exists"
+        )
+    return function
+
+
+def _compile(function: FunctionType, source: str) -> CodeType:
+    """Compile a function's new source at the file and line of the original."""
+    original = function.__code__
+    header = "if True:\n" if source[0].isspace() else "\n"
+    text = "\n" * (original.co_firstlineno - 2) + header + source
+    module = compile(text, original.co_filename, "exec", __future__.annotations.compiler_flag)
+    codes = (each for each in module.co_consts if isinstance(each, CodeType))
+    code = next(each for each in codes if each.co_name == original.co_name)
+    return code.replace(co_qualname=original.co_qualname)

@@ -1,0 +1,369 @@
+"""Loads extensions: the user's own invariants, faults, controllers and models.
+
+A file or module is imported by name (``--with``; in pytest ``--tank-invariants``) or found through
+the entry point group ``wavetank.invariants``. Its invariants register themselves on import, and
+``wavetank`` is its API. A trace recognizes a file by its path, its name or its content, however
+it is spelled on the command line.
+
+The modules of this package validate extensions. ``wavetank.own`` registers them; it is outside
+because it needs the defects and the views, which are in a higher layer.
+"""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import re
+import sys
+import warnings
+from collections.abc import Iterable
+from functools import cache
+from hashlib import blake2b
+from pathlib import Path
+from traceback import extract_tb
+from types import ModuleType, TracebackType
+from typing import Any
+
+from attrs import evolve, field
+
+from wavetank.core.extensions.validation import (
+    check_invariants,
+    error_location,
+    is_wavetank_file,
+    relative_filename,
+)
+from wavetank.core.models import (
+    BUILT_IN_WORLDS,
+    invariants_of,
+    is_extended,
+    layer_named,
+    registrations,
+    world_names,
+)
+from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
+from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.deprecation import FORMER_TOP_LEVEL
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.invariants.invariant import LEVELS, Invariant, Kind, Level, declared_invariants
+from wavetank.invariants.renamed import present_name
+from wavetank.model.interface import Action, Model
+from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.model.program import NoProgram
+from wavetank.model.values import frozen
+
+ENTRY_POINT_GROUP = "wavetank.invariants"
+"""The entry point group in which installed packages list their extension modules."""
+
+
+@frozen
+class Extension:
+    """A loaded extension file or module.
+
+    - ``given``: its name as the user wrote it.
+    - ``path``: the file, or None for a module.
+    - ``content``: a digest of the file.
+    - ``components``, ``models``: those for which it declared invariants, and those that it
+      extended.
+    """
+
+    given: str
+    path: Path | None = None
+    content: str = ""
+    components: frozenset[str] = field(default=frozenset(), eq=False, repr=False)
+    models: frozenset[str] = field(default=frozenset(), eq=False, repr=False)
+
+    @classmethod
+    def of(cls, given: str) -> Extension:
+        """Describe the file or module that the user named. It need not exist."""
+        if Path(given).suffix != ".py":
+            return cls(given)
+        path = resolve_bundled(Path(given))
+        try:
+            content = blake2b(path.read_bytes(), digest_size=8).hexdigest()
+        except OSError:
+            content = ""
+        return cls(given, path.resolve(), content)
+
+    def is_meant_by(self, name: str, content: str) -> bool:
+        """Return whether a trace's extension ``name``, with digest ``content`` or "", is this
+        one.
+        """
+        if self.path is None:
+            return name == self.given
+        same = self.path in (Path(name).resolve(), Path(name))
+        return same or Path(name).name == self.path.name or (content == self.content != "")
+
+
+_loaded: list[Extension] = []
+
+
+def _may_list_extensions(place: str) -> bool:
+    """Return whether a package in this ``sys.path`` entry may list an extension.
+
+    This avoids ``importlib.metadata``, whose scan takes a tenth of the time of a short command.
+    """
+    folder = Path(place)
+    if folder.is_file() or folder.suffix == ".egg":
+        return True
+    files = folder.glob("*-info/entry_points.txt")
+    return any(ENTRY_POINT_GROUP in file.read_text("utf-8", "replace") for file in files)
+
+
+@cache
+def _installed_extensions() -> tuple[str, ...]:
+    """Return the extension modules of installed packages. Cached, because the scan is slow."""
+    if not any(map(_may_list_extensions, sys.path)):
+        return ()
+    from importlib.metadata import entry_points
+
+    return tuple(sorted(point.value for point in entry_points(group=ENTRY_POINT_GROUP)))
+
+
+def load_extensions(names: Iterable[str] = ()) -> None:
+    """Import the installed extensions and the named files or modules.
+
+    Raises ``BadInput`` with file and line if one cannot be imported or violates the contract.
+    """
+    extension_names = (*_installed_extensions(), *names)
+    if extension_names:
+        _import_builtin_invariants()
+    for name in extension_names:
+        before, registered = set(declared_invariants()), registrations()
+        _import(name)
+        declared = [inv for inv in declared_invariants() if inv not in before]
+        check_invariants(declared)
+        extension = Extension.of(name)
+        if all(_identity_of(extension) != _identity_of(other) for other in _loaded):
+            declared += [inv for inv in before if inv.check.__module__ == name]  # imported earlier
+            components = frozenset(inv.component for inv in declared)
+            models = frozenset(model for model, _ in registrations() - registered)
+            _loaded.append(evolve(extension, components=components, models=models))
+
+
+def why_unused(name: str, layer: Model[Any]) -> str:
+    """Return why a loaded extension adds no invariant, rule or controller to a model, or ""."""
+    identity = _identity_of(Extension.of(name))
+    extension = next(each for each in _loaded if _identity_of(each) == identity)
+    components = {each.name for each in layer.components}
+    if layer.name in extension.models or not components.isdisjoint(extension.components):
+        return ""
+    others = extension.components | extension.models.intersection(world_names())
+    if not others:
+        return "it declares no invariant, fault or controller"
+    return f"it is for {', '.join(sorted(others))}; select the model with --model"
+
+
+def _import_builtin_invariants() -> None:
+    """Import the built-in invariants first, so that a name clash is reported at the user's line."""
+    for module in dict.fromkeys(
+        module for world in BUILT_IN_WORLDS for module in invariants_of(world.name)
+    ):
+        importlib.import_module(module)
+
+
+def _identity_of(extension: Extension) -> str:
+    return extension.given if extension.path is None else str(extension.path)
+
+
+def loaded_extensions() -> tuple[Extension, ...]:
+    """Return the loaded extensions, in loading order."""
+    return tuple(_loaded)
+
+
+def find_extension_frame(trace: TracebackType | None) -> str | None:
+    """Return ``file:line`` of the innermost frame in an extension, or None."""
+    files = {str(path) for path in _module_names}
+    for extension in _loaded:
+        module = sys.modules.get(extension.given)
+        if module is not None and module.__file__ is not None:
+            files.add(module.__file__)
+    frames = [frame for frame in extract_tb(trace) if str(Path(frame.filename).resolve()) in files]
+    return f"{relative_filename(frames[-1].filename)}:{frames[-1].lineno}" if frames else None
+
+
+def missing_extensions(needed: Iterable[tuple[str, str]]) -> tuple[str, ...]:
+    """Return the names of the ``(name, content)`` extensions that are not loaded."""
+    return tuple(
+        name
+        for name, content in needed
+        if not any(extension.is_meant_by(name, content) for extension in _loaded)
+        and not _is_imported(name)
+    )
+
+
+def _is_imported(name: str) -> bool:
+    """Return whether the user's own code has imported an extension, as pytest does with tests."""
+    if Path(name).suffix != ".py":
+        return name in sys.modules
+    files = (
+        vars(module).get("__file__")
+        for module in list(sys.modules.values())
+        if isinstance(module, ModuleType)
+    )
+    same_name = (file for file in files if file and Path(file).name == Path(name).name)
+    return any("site-packages" not in file and not is_wavetank_file(file) for file in same_name)
+
+
+def extensions_needed_by(
+    layer: str, invariant: Invariant, actions: Iterable[Action]
+) -> tuple[Extension, ...]:
+    """Return the extensions that are needed to replay a counterexample."""
+    own = (
+        not invariant.check.__module__.startswith("wavetank.invariants.")
+        or any(not type(action).__module__.startswith("wavetank.model.") for action in actions)
+        or is_extended(layer)
+    )
+    if not own:
+        return ()
+    module = sys.modules.get(invariant.check.__module__)
+    file = getattr(module, "__file__", None)
+    is_listed = any(
+        each.given == invariant.check.__module__ or (file and each.path == Path(file).resolve())
+        for each in _loaded
+    )
+    if file is None or is_listed or is_wavetank_file(file) or "site-packages" in file:
+        return tuple(_loaded)
+    return (*_loaded, Extension.of(relative_filename(file)))  # imported by a test module
+
+
+def _import(name: str) -> None:
+    try:
+        if Path(name).suffix == ".py":
+            _import_file(resolve_bundled(Path(name)))
+        else:
+            importlib.import_module(name)
+    except BadInput:
+        raise
+    except ModuleNotFoundError as error:
+        if error.name != name.split(".")[0] and error.name != name:
+            raise _build_import_error(name, error) from None
+        raise BadInput(
+            f"{name}: no such module; expected a module that can be imported, or a .py file"
+        ) from None
+    except (Exception, SystemExit) as error:
+        raise _build_import_error(name, error) from None
+
+
+def _build_import_error(name: str, error: BaseException) -> BadInput:
+    """Return the error for an extension that failed to import, with file and line."""
+    if isinstance(error, SyntaxError):
+        return BadInput(f"{error.filename}:{error.lineno}: cannot be imported: {error.msg}")
+    if isinstance(error, NoProgram):
+        return BadInput(str(error))
+    at = error_location(error.__traceback__) or name
+    if isinstance(error, ImportError) and (error.name or "").split(".")[0] in FORMER_TOP_LEVEL:
+        return BadInput(f"{at}: {error}; if it means wavetank's, import it from wavetank")
+    kind = "" if isinstance(error, TypeError | ValueError) else f"{type(error).__name__}: "
+    return BadInput(f"{at}: cannot be imported: {kind}{error}")
+
+
+_module_names: dict[Path, str] = {}
+"""The module name under which each extension file was imported."""
+
+
+def module_name_for(path: Path) -> str:
+    """Return the module name under which an extension file is imported, unless it is taken."""
+    return f"wavetank_extension_{path.stem}"
+
+
+def _import_file(path: Path) -> None:
+    if not path.is_file():
+        raise BadInput(f"{path}: no such file; expected a Python file with invariants")
+    if path.resolve() in _module_names:
+        return
+    name = module_name_for(path)
+    while name in sys.modules:
+        name += "_"
+    if not sys.warnoptions and all(each[0] != "error" for each in warnings.filters):
+        # Python shows deprecation warnings only in the main script, which this file stands in for.
+        warnings.filterwarnings("default", category=DeprecationWarning, module=re.escape(name))
+    spec = importlib.util.spec_from_file_location(name, path)
+    assert spec is not None and spec.loader is not None
+    module = importlib.util.module_from_spec(spec)
+    sys.modules[name] = module
+    # As under pytest, the file can import its neighbours and the project's packages.
+    folders = [str(path.resolve().parent), str(Path.cwd())]
+    sys.path += folders
+    try:
+        spec.loader.exec_module(module)
+    except BaseException:
+        del sys.modules[name]
+        raise
+    finally:
+        for folder in folders:
+            del sys.path[max(n for n, each in enumerate(sys.path) if each == folder)]
+    _module_names[path.resolve()] = name
+
+
+@keyword_aliases(layer="model")
+def invariants_for(model: Model[Any], anomaly: str | None = "") -> tuple[Invariant, ...]:
+    """Return the built-in and user-defined invariants that apply to a model.
+
+    An invariant that real systems violate because of an anomaly is included without its excuse if
+    ``anomaly`` is that anomaly's ID. Otherwise it is included only if it has a trigger
+    (``unless=``). None returns all invariants as declared.
+    """
+    parts = [component.name for component in model.components]
+    for module in invariants_of(model.name):
+        importlib.import_module(module)
+    declared = tuple(inv for inv in declared_invariants() if inv.component in parts)
+    if anomaly is None:
+        return declared
+    forms = (form for inv in declared if (form := inv.in_hunt_for(anomaly)) is not None)
+    # A bug that also violates the invariant of an anomaly is reported by the ordinary one first.
+    return tuple(sorted(forms, key=lambda inv: inv.anomaly not in ("", anomaly)))
+
+
+def level_named(layer: Model[Any], name: str | None) -> Level | None:
+    """Return the level that ``name`` selects, or None if it is the name of an invariant.
+
+    Raises ``BadInput`` if the model has no invariant of that level.
+    """
+    level = LEVELS.get(name or "")
+    declared = () if level is None else invariants_for(layer, None)
+    if level is None or any(each.name == name for each in declared):
+        return None
+    if not any(each.level is level and each.kind is not Kind.SOMETIMES for each in declared):
+        raise BadInput(f"{name!r} selects no invariant of the {layer.name} model")
+    return level
+
+
+def invariant_named(layer: Model[Any], name: str, defect: str | None = None) -> Invariant:
+    """Return the invariant of this name. Raises ``BadInput`` with the closest names.
+
+    Its anomaly is not excused, unless ``defect`` ("" for none) names a hunt that excuses it.
+    """
+    declared = _declaration_named(layer, name)
+    return declared.in_hunt_for(declared.anomaly if defect is None else defect) or declared
+
+
+def _declaration_named(layer: Model[Any], name: str) -> Invariant:
+    if name in refinement_names(layer):
+        return refinement_invariant(name)
+    known = {inv.name: inv for inv in (*invariants_for(layer, None), *IMPLICIT_INVARIANTS)}
+    if name not in known and present_name(name) in known:
+        return known[present_name(name)]
+    if name not in known:
+        elsewhere = [
+            world for world in world_names() if world != layer.name and has_invariant(world, name)
+        ]
+        if elsewhere:
+            *others, last = elsewhere
+            worlds = f"{', '.join(others)} and {last}" if others else last
+            raise BadInput(
+                f"invariant {name!r} is not in the {layer.name} model, only in {worlds}; "
+                "select the model with --model (pytest: --tank-model)"
+            )
+        raise BadInput(
+            f"unknown invariant {truncate_name(name)!r} in the {layer.name} model"
+            f"{did_you_mean(name, known)}; `wavetank invariants` lists them; load your own with "
+            "--with FILE (pytest: --tank-with FILE)"
+        )
+    return known[name]
+
+
+def has_invariant(world: str, name: str) -> bool:
+    """Return whether the model named ``world`` has an invariant of this name."""
+    layer = layer_named(world)
+    return name in (*refinement_names(layer), *(inv.name for inv in invariants_for(layer, None)))

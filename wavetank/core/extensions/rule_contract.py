@@ -1,0 +1,216 @@
+"""Checks that a rule or schedule satisfies the contract that drivers rely on.
+
+The checks run on the first few states of a model. Each error says what is wrong and what is
+expected; the caller adds the rule's name and source location. ``tests/model/assembled/contract``
+checks more.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator, Iterator, Sequence
+from functools import partial
+from itertools import islice, product
+from typing import Any
+
+import attrs
+
+from wavetank.model.digest import digest
+from wavetank.model.domains import OpenDomain
+from wavetank.model.interface import Action, Model, Observation, Row, Rule, Transition
+
+MAX_ACTIONS_TRIED = 16
+"""Maximum number of a new rule's actions that are tried in one state."""
+
+STATES_TRIED = 4
+"""Number of states in which a new rule is tried: the initial one, then those its actions reach."""
+
+MAX_COMBINATIONS = 1000
+"""Maximum number of domain value combinations that are compared with the enabled actions."""
+
+
+class ContractViolation(Exception):
+    """A violation of the rule contract. The message says what is wrong and what is expected."""
+
+
+def check_rule_contract(
+    layer: Model[Any], row: Row[Any], tried: Callable[[str, Callable[[], Any]], Any]
+) -> None:
+    """Raise :class:`ContractViolation` for the first contract violation by ``row``.
+
+    The row must have one domain per field of its action. ``tried(what, call)`` calls one of the
+    row's functions and reports any exception that it raises.
+    """
+    _check_weight_and_name(row)
+    world = layer.start(layer.config())
+    before: tuple[Any, ...] = ()
+    for _ in range(STATES_TRIED):
+        domains = tried("domains(state)", partial(_domains, row, world))
+        _check_domains(row, domains, before)
+        enabled = tried("listing the enabled actions", partial(_first_enabled_actions, row, world))
+        _check_enabled_actions(row, world, domains, enabled, tried)
+        after = world
+        for action in enabled:
+            after = _check_step(layer, world, action, tried)
+        if after is world:
+            return
+        world, before = after, domains
+
+
+def _domains(row: Row[Any], world: Any) -> tuple[Any, ...]:
+    return tuple(row.domains(world))
+
+
+def _first_enabled_actions(row: Row[Any], world: Any) -> list[Any]:
+    return list(islice(row.enabled(world), MAX_ACTIONS_TRIED))
+
+
+def _frozen_digest(value: Any) -> str:
+    """Return the digest of a frozen value; raise ``TypeError`` for any other value."""
+    hash(value)
+    return digest(value)
+
+
+def _check_weight_and_name(row: Row[Any]) -> None:
+    """Check the row's weight and name, which need no state."""
+    if type(row.weight) is not int or row.weight < 0:
+        raise ContractViolation(f"weight must be a non-negative integer, not {row.weight!r}")
+    if not isinstance(row.name, str) or not row.name:
+        raise ContractViolation(
+            "name must be a non-empty string (it identifies the action in traces), not "
+            f"{row.name!r}"
+        )
+
+
+def _check_domains(row: Row[Any], domains: tuple[Any, ...], before: tuple[Any, ...]) -> None:
+    names = [each.name for each in attrs.fields(row.action)]  # type: ignore[arg-type]
+    for name, values in zip(names, domains, strict=True):
+        if not isinstance(values, Sequence) or isinstance(values, str):
+            raise ContractViolation(
+                f"the domain of {name} must be a tuple or a range, so that an index selects the "
+                f"same value in every run; found type {type(values).__name__}"
+            )
+    for name, old, new in zip(names, before, domains, strict=False):
+        if tuple(new[: len(old)]) != tuple(old):
+            raise ContractViolation(
+                f"the domain of {name} changed from {tuple(old)!r:.60} to {tuple(new)!r:.60} in "
+                "one step; a domain may only grow by appending, so use why_not to disable a value"
+            )
+
+
+def _check_enabled_actions(
+    row: Row[Any],
+    world: Any,
+    domains: tuple[Any, ...],
+    enabled: list[Any],
+    call_user_code: Callable[[str, Callable[[], Any]], Any],
+) -> None:
+    """Check that the enabled actions are exactly the domain values that ``why_not`` accepts."""
+    for action in enabled:
+        if type(action) is not row.action:
+            raise ContractViolation(
+                f"candidates(state) returns {action!r:.60}, which is not an instance of "
+                f"{_action_name(row)}"
+            )
+        call_user_code(
+            f"hashing {action}, which must be immutable,", partial(_frozen_digest, action)
+        )
+        if not isinstance(action.sentence(), str):
+            raise ContractViolation(
+                f"{_action_name(row)}.sentence() must return a string, not {action.sentence()!r}"
+            )
+    if any(isinstance(values, OpenDomain) for values in domains):
+        return
+    possible = []
+    for values in islice(product(*domains), MAX_COMBINATIONS):
+        action = row.action(*values)
+        reason = call_user_code(f"why_not(state, {action})", partial(row.why_not, world, action))
+        if reason is None:
+            possible.append(action)
+        elif not isinstance(reason, str):
+            raise ContractViolation(
+                f"why_not(state, {action}) returns {reason!r}; expected None if the action is "
+                "enabled, otherwise the reason as a string"
+            )
+    if possible[:MAX_ACTIONS_TRIED] != enabled:
+        missing = next((each for each in possible if each not in enabled), None)
+        problem = f"omits {missing}" if missing is not None else f"includes {enabled[-1]}"
+        raise ContractViolation(
+            f"candidates(state) {problem}; it must return every enabled action, using only values "
+            "from the domains, in domain order"
+        )
+
+
+def _check_step(
+    layer: Model[Any],
+    world: Any,
+    action: Any,
+    call_user_code: Callable[[str, Callable[[], Any]], Any],
+) -> Any:
+    """Return the state after ``action``, checking that the step is pure and deterministic."""
+    what = f"step(state, {action})"
+    digest_before = call_user_code("hashing the state", partial(_frozen_digest, world))
+    digests = []
+    for _ in range(2):
+        after = world
+        for transition in _checked_transitions(layer, world, action, call_user_code, what):
+            after = transition.world
+        if type(after) is not type(world):
+            raise ContractViolation(
+                f"{what} returns a state of type {type(after).__name__}; expected "
+                f"{type(world).__name__}"
+            )
+        digests.append(call_user_code(what, partial(_frozen_digest, after)))
+    if digest(world) != digest_before:
+        raise ContractViolation(f"{what} mutates its input state; return a new state instead")
+    if digests[0] != digests[1]:
+        raise ContractViolation(
+            f"{what} returns a different state when it is called again; it must be deterministic"
+        )
+    return after
+
+
+def _checked_transitions(
+    layer: Model[Any],
+    world: Any,
+    action: Any,
+    call_user_code: Callable[[str, Callable[[], Any]], Any],
+    what: str,
+) -> Iterator[Transition[Any]]:
+    row = layer.rule_of(action)
+    if isinstance(row, Rule):
+        transitions = [call_user_code(what, lambda: layer.step(world, action))]
+    else:
+        assert row is not None
+        steps = call_user_code(what, lambda: row.steps(world, action))
+        small = (
+            call_user_code(what, lambda: next(steps, None))
+            if isinstance(steps, Generator)
+            else steps
+        )
+        if not isinstance(steps, Generator) or not isinstance(small, Action | None):
+            raise ContractViolation(
+                f"steps(state, {action}) must be a generator that yields actions, as in "
+                f"`state = yield Tick(1)`; found {small!r:.60}"
+            )
+        transitions = call_user_code(
+            what, lambda: [done for _, done in layer.transitions(world, action)]
+        )
+    for transition in transitions:
+        if not isinstance(transition, Transition):
+            raise ContractViolation(
+                f"step must return a Transition(state), not {type(transition).__name__}"
+            )
+        observed = transition.observed
+        if not isinstance(observed, tuple) or any(
+            not isinstance(each, Observation) for each in observed
+        ):
+            raise ContractViolation(
+                f"{what} returns the observations {observed!r:.60}; expected a tuple of "
+                "Observation values"
+            )
+        yield transition
+
+
+def _action_name(row: Row[Any]) -> str:
+    action: type[Action] = row.action
+    return action.__name__

@@ -1,0 +1,356 @@
+"""Validation of user-defined rules, controllers, models, invariants and ghost variables.
+
+Each extension is exercised when it is registered, on the initial state of the default
+configuration. An error is then reported immediately as one message with file and line, not as a
+traceback in the middle of a hunt.
+"""
+
+from __future__ import annotations
+
+import inspect
+import re
+import sysconfig
+from collections.abc import Callable, Iterable
+from difflib import SequenceMatcher
+from functools import partial
+from importlib import import_module
+from pathlib import Path
+from traceback import extract_stack, extract_tb
+from types import TracebackType
+from typing import Any
+
+import attrs
+
+from wavetank.core.extensions.rule_contract import ContractViolation, check_rule_contract
+from wavetank.core.models import layer_named, world_names
+from wavetank.core.runs.step_failures import StepHangs, describe_error, hang_watchdog, running_step
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
+from wavetank.model.api.kind_names import QueryError
+from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.cast import KUBELET
+from wavetank.model.digest import digest
+from wavetank.model.faults import BUILT_IN_FAULTS, Faults, fault_label, snake_case
+from wavetank.model.interface import Action, Component, Model, Observation, Row, Rule, Schedule
+
+_PACKAGE_DIR = Path(__file__).resolve().parents[2]
+_SOURCE_DIRS = (_PACKAGE_DIR, _PACKAGE_DIR.parent / "model", _PACKAGE_DIR.parent / "invariants")
+
+_STDLIB = sysconfig.get_paths()["stdlib"]
+
+PARAMETERS_BY_KIND: dict[Kind, tuple[str, ...]] = {
+    Kind.ALWAYS: ("part",),
+    Kind.TRANSITION: ("before", "action", "after"),
+    Kind.HISTORY: ("state", "observation"),
+    Kind.EVENTUALLY: ("part",),
+    Kind.SOMETIMES: ("part",),
+}
+"""Parameters passed to an invariant function, by invariant kind."""
+
+
+def is_wavetank_file(filename: str) -> bool:
+    """Return whether a file is part of wavetank."""
+    path = Path(filename)
+    return any(path.is_relative_to(room) for room in _SOURCE_DIRS)
+
+
+def caller_location() -> str:
+    """Return ``file:line`` of the innermost caller outside wavetank."""
+    for frame in reversed(extract_stack()):
+        if not is_wavetank_file(frame.filename) and not frame.filename.startswith("<"):
+            return f"{relative_filename(frame.filename)}:{frame.lineno}"
+    return "wavetank"
+
+
+def error_location(trace: TracebackType | None) -> str | None:
+    """Return ``file:line`` of the innermost traceback frame in user code, or None."""
+    for frame in reversed(extract_tb(trace)):
+        name = frame.filename
+        if not (
+            is_wavetank_file(name) or "site-packages" in name or name.startswith(("<", _STDLIB))
+        ):
+            return f"{relative_filename(name)}:{frame.lineno}"
+    return None
+
+
+def relative_filename(filename: str) -> str:
+    """Return the path relative to the working directory if it is below it, else unchanged."""
+    path = Path(filename)
+    return str(path.relative_to(Path.cwd())) if path.is_relative_to(Path.cwd()) else filename
+
+
+def check_rule(name: str, rule: Any, place: str) -> None:
+    """Raise ``BadInput`` unless ``rule`` is a well-formed rule and the model ``name`` exists."""
+    if name not in world_names():
+        raise BadInput(
+            f"{place}: add_rule: unknown model "
+            f"{truncate_name(str(name))!r}{did_you_mean(str(name), world_names())}; choose from: "
+            f"{', '.join(world_names())}"
+        )
+    if not isinstance(rule, Rule | Schedule):
+        raise BadInput(
+            f"{place}: add_rule: expected a Rule or the result of fault_rule(...), found {rule!r}"
+        )
+    action: Any = rule.action
+    if not (isinstance(action, type) and issubclass(action, Action)):
+        raise BadInput(f"{place}: the rule's action must be a subclass of Action, not {action!r}")
+    if not attrs.has(action) or action.__hash__ is None:
+        raise BadInput(
+            f"{place}: {action.__name__} must be a frozen attrs class: decorate it with @frozen"
+        )
+
+
+def exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
+    """Exercise the rule on the first few states; raise ``BadInput`` if it violates the contract.
+
+    These are states of the default configuration. A cluster's fault may be meant for the user's
+    manifests, so the exercise just ends if it looks up a name or label that is not there.
+    """
+    try:
+        _exercise_rule(layer, rule, place)
+    except BadInput as error:
+        is_of_cluster = rule.fault and any(part.name == "kube" for part in layer.components)
+        if not (is_of_cluster and isinstance(error.__context__, KeyError | QueryError)):
+            raise
+
+
+def _exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
+    what = f"the rule for {rule.action.__name__}"
+    _check_fault(layer, rule, f"{place}: {what}")
+    world = layer.start(layer.config())
+    names = [field.name for field in attrs.fields(rule.action)]  # type: ignore[arg-type]
+    domains = _call_user_code(place, f"{what}: domains(state)", lambda: tuple(rule.domains(world)))
+    if len(domains) != len(names):
+        raise BadInput(
+            f"{place}: {what} has {len(domains)} domains, but the action has {len(names)} fields "
+            f"({', '.join(names) or 'none'}): pass domains=lambda state: (values, ...), with the "
+            "values to try for each field, in order"
+        )
+    try:
+        check_rule_contract(
+            layer, rule, lambda asked, call: _call_user_code(place, f"{what}: {asked}", call)
+        )
+    except ContractViolation as error:
+        raise BadInput(f"{place}: {what}: {error}") from None
+
+
+def _check_fault(layer: Model[Any], rule: Row[Any], what: str) -> None:
+    """Reject an unknown fault name: its budget would always be exhausted."""
+    faults = getattr(layer.start(layer.config()), "faults", None)
+    if rule.fault is None or not isinstance(faults, Faults):
+        return
+    others = {row.fault for row in layer.rules if row.fault and row.action is not rule.action}
+    if rule.fault not in {*faults.left, *others}:
+        known = sorted({*map(fault_label, (*faults.left, *others))})
+        raise BadInput(
+            f"{what}: the {layer.name} model has no fault "
+            f"{rule.fault!r}{did_you_mean(rule.fault, known)}; choose from: {', '.join(known)}"
+        )
+
+
+def check_new_fault_name(model: str, name: str, known: Iterable[str], place: str) -> None:
+    """Raise ``BadInput`` if a new fault's name is invalid, reserved or looks like a typo."""
+    label = snake_case(name)
+    if not re.fullmatch(r"[a-z][a-z0-9_]*", label) or label in ("none", "all"):
+        raise BadInput(
+            f"{place}: invalid fault name {truncate_name(name)!r}; expected one like rack_outage"
+        )
+    if label in {spell(each) for each in BUILT_IN_FAULTS for spell in (snake_case, fault_label)}:
+        raise BadInput(
+            f"{place}: {label} is a fault of another model than {model}; choose another name, or "
+            f"share the limit of one of: {', '.join(sorted(known))}"
+        )
+    for other in sorted(known):
+        is_close = sorted(label) == sorted(other) or SequenceMatcher(a=label, b=other).ratio() > 0.9
+        if is_close and other in map(fault_label, BUILT_IN_FAULTS) and label != f"{other}s":
+            raise BadInput(
+                f"{place}: the {model} model has no fault {name!r}; did you mean {other!r}? "
+                "A fault with a limit of its own needs a more distinct name"
+            )
+
+
+def check_controller(controller: Any, place: str) -> None:
+    """Raise ``BadInput`` unless ``controller`` is a controller with a valid process name."""
+    if not isinstance(controller, Controller):
+        raise BadInput(f"{place}: add_controller: expected the result of controller(...)")
+    name = controller.name
+    if not isinstance(name, str) or not name or name.startswith(KUBELET):
+        raise BadInput(
+            f"{place}: invalid controller name {name!r}: expected a non-empty string that does "
+            f"not start with {KUBELET!r}, which is reserved for kubelets"
+        )
+
+
+def check_layer(layer: Any, place: str) -> None:
+    """Raise ``BadInput`` unless ``layer`` is a model that the simulator can run."""
+    if not isinstance(layer, Model):
+        raise BadInput(f"{place}: add_model: expected a Model, found {layer!r}")
+    if not isinstance(layer.name, str) or not re.fullmatch(r"[\w-]+", layer.name):
+        raise BadInput(
+            f"{place}: invalid model name {layer.name!r}: use only letters, digits, - and _"
+        )
+    what = f"model {layer.name!r}"
+    if not layer.rules:
+        raise BadInput(f"{place}: {what} has no rules; add at least one")
+    for part in layer.components:
+        if not isinstance(part, Component):
+            raise BadInput(
+                f"{place}: {what}: its components must be Component(name, of), not {part!r}"
+            )
+    world = _call_user_code(place, f"{what}: start(config())", lambda: layer.start(layer.config()))
+    _call_user_code(
+        place,
+        f"{what}: hashing its initial state, which must be immutable,",
+        lambda: (hash(world), digest(world)),
+    )
+    for part in layer.components:
+        _call_user_code(place, f"{what}: component {part.name!r}", partial(part.of, world))
+    _call_user_code(place, f"{what}: recovery(state)", lambda: tuple(layer.calm(world)))
+
+
+def check_scene_and_invariants(scene: Any, invariants: Any, place: str) -> None:
+    """Raise ``BadInput`` unless ``scene`` and ``invariants`` are valid for ``add_model``."""
+    if not isinstance(scene, str) and not hasattr(scene, "cards"):
+        raise BadInput(f"{place}: add_model: scene must be a Scene or a module, not {scene!r:.60}")
+    if not isinstance(invariants, tuple):
+        raise BadInput(f"{place}: add_model: invariants must be a tuple of module names")
+    for module in (*invariants, *([scene] if scene and isinstance(scene, str) else [])):
+        _call_user_code(
+            place, f"add_model: importing module {module!r}", partial(import_module, module)
+        )
+
+
+class _ValidationStep(Action):
+    """Placeholder action for the hang watchdog while user code is being validated."""
+
+
+def _call_user_code(place: str, what: str, call: Callable[[], Any]) -> Any:
+    """Return the result of a user's function; raise ``BadInput`` if it raises or hangs."""
+    try:
+        with hang_watchdog(), running_step(_ValidationStep()):
+            return call()
+    except StepHangs:
+        raise BadInput(f"{place}: {what} does not terminate") from None
+    except Exception as error:
+        location = error_location(error.__traceback__) or place
+        raise BadInput(f"{location}: {what} raises {describe_error(error)}") from None
+
+
+def check_invariants(invariants: Iterable[Invariant]) -> None:
+    """Raise ``BadInput`` for the first invariant that could not be checked as it is declared."""
+    for inv in invariants:
+        _check_decorator_arguments(inv)
+        _check_component(inv)
+        _check_ghosts(inv)
+        _check_signature(inv)
+
+
+def _invariant_location(inv: Invariant) -> str:
+    code = inspect.unwrap(inv.check).__code__
+    return f"{relative_filename(code.co_filename)}:{code.co_firstlineno}"
+
+
+def _check_component(inv: Invariant) -> None:
+    _check_component_exists(_invariant_location(inv), f"invariant {inv.name}", inv.component)
+
+
+def _check_component_exists(place: str, what: str, component: str) -> None:
+    components: list[str] = []
+    for name in world_names():
+        parts = [part.name for part in layer_named(name).components]
+        if component in parts:
+            return
+        components += parts
+    known = list(dict.fromkeys(components))
+    raise BadInput(
+        f"{place}: {what}: no model has a component "
+        f"{component!r}{did_you_mean(component, known)}; choose from: {', '.join(known)}"
+    )
+
+
+def _check_decorator_arguments(inv: Invariant) -> None:
+    """Validate the arguments of the invariant's decorator."""
+    round_counts: dict[str, Any] = {"lasting": inv.lasting}
+    if not callable(inv.within):
+        round_counts["within"] = inv.within
+    for name, value in round_counts.items():
+        if type(value) is not int or value < 0:
+            raise BadInput(
+                f"{_invariant_location(inv)}: invariant {inv.name}: {name} must be a non-negative "
+                f"number of rounds, not {value!r}"
+            )
+    tuple_fields: dict[str, Any] = {
+        "ghosts": inv.ghosts,
+        "sees": inv.sees,
+        "by": inv.by,
+        "of": inv.of,
+    }
+    for name, value in tuple_fields.items():
+        if value is not None and not isinstance(value, tuple):
+            raise BadInput(
+                f"{_invariant_location(inv)}: invariant {inv.name}: {name} must be a tuple, as in "
+                f"{name}=(one,), not {value!r:.60}"
+            )
+    for kind in inv.sees or ():
+        if not (isinstance(kind, type) and issubclass(kind, Observation)):
+            raise BadInput(
+                f"{_invariant_location(inv)}: invariant {inv.name}: sees contains {kind!r}, which "
+                "is not a subclass of Observation"
+            )
+
+
+def _ghost_location(ghost: Ghost[Any]) -> str:
+    code = inspect.unwrap(ghost.fold).__code__
+    return f"{relative_filename(code.co_filename)}:{code.co_firstlineno}"
+
+
+def _check_ghosts(inv: Invariant) -> None:
+    ghosts: tuple[Any, ...] = inv.ghosts
+    for ghost in ghosts:
+        if not isinstance(ghost, Ghost):
+            name = getattr(ghost, "__name__", repr(ghost))
+            raise BadInput(
+                f"{_invariant_location(inv)}: invariant {inv.name}: {name} is not a ghost "
+                "variable: decorate it with @ghost(component, start=...)"
+            )
+        place = _ghost_location(ghost)
+        for other in (each for inv in declared_invariants() for each in inv.ghosts):
+            if other.name == ghost.name and _ghost_location(other) != place:
+                raise BadInput(
+                    f"{place}: ghost {ghost.name}: this name is already defined at "
+                    f"{_ghost_location(other)}; choose a different name"
+                )
+        _check_component_exists(place, f"ghost {ghost.name}", ghost.component)
+        parameters = ("value", "before", "seen", "after")
+        try:
+            inspect.signature(ghost.fold).bind(*parameters)
+        except TypeError:
+            signature = ", ".join(parameters)
+            raise BadInput(
+                f"{place}: ghost {ghost.name}: @ghost calls it with ({signature}); "
+                f"write def {ghost.name}({signature})"
+            ) from None
+
+
+def _expected_parameters(inv: Invariant) -> tuple[str, ...]:
+    """Return the names of the arguments that the checker passes to an invariant."""
+    parameters = PARAMETERS_BY_KIND[inv.kind]
+    if inv.each is not None:
+        parameters = ("key", *parameters) if inv.kind is Kind.TRANSITION else ("key", "value")
+    if inv.kind is Kind.TRANSITION and inv.sees is not None:
+        parameters = (*parameters, "observed")
+    return (*parameters, *(ghost.name for ghost in inv.ghosts))
+
+
+def _check_signature(inv: Invariant) -> None:
+    parameters = _expected_parameters(inv)
+    try:
+        inspect.signature(inv.check).bind(*parameters)
+    except TypeError:
+        signature = ", ".join(parameters)
+        raise BadInput(
+            f"{_invariant_location(inv)}: invariant {inv.name}: "
+            f"@{inv.kind.value} calls it with ({signature}); "
+            f"write def {inv.name}({signature})"
+        ) from None

@@ -1,0 +1,423 @@
+"""Registry of the models that the simulator can run.
+
+Each entry gives a model's ``Model``, its view, its invariants, and whether it runs controllers. No
+other part of the simulator refers to a model by name. Users add models, and add rules and
+controllers to existing ones, through ``wavetank.own``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager
+from functools import cache
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.support.discovery import invariant_modules
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.model.client.controller import Controller
+from wavetank.model.custom_faults import custom_fault_rule
+from wavetank.model.faults import BUILT_IN_FAULTS, Strike
+from wavetank.model.interface import Model, Row, Rule
+from wavetank.model.values import frozen
+
+if TYPE_CHECKING:
+    from wavetank.core.scene import Scene
+
+
+@frozen
+class World:
+    """A registry entry for one model.
+
+    - ``name``: the model's name, which is also that of its ``Model``.
+    - ``make(controllers)``: builds the ``Model`` with the user's controllers (none if the model
+      runs no controllers). Raises ``ValueError`` for one that it cannot accept.
+    - ``invariants``: modules that declare its invariants.
+    - ``scene``: how states are displayed, or a module that defines ``SCENE``.
+    - ``has_controllers``: whether custom controllers run in it.
+    - ``look``: the number of steps of its short hunt in ``wavetank hunt --tour``.
+    - ``is_hunted``: whether drivers can run it. They cannot generate the requests of external
+      clients.
+    - ``variants``: ``module:name`` of its additional named configurations, or "".
+    - ``swarm``: ``module:name`` of a function that draws a configuration from a ``Random``, or "".
+    - ``summary``: one line that says what the model contains.
+    - ``faults_of``: the model whose custom faults it also has, or "".
+    - ``lift``: ``module:name`` of a function that adapts a rule of that model, or "" if both have
+      the same state class.
+    """
+
+    name: str
+    make: Callable[[tuple[Controller, ...]], Model[Any]]
+    invariants: tuple[str, ...] = ()
+    scene: str | Scene = ""
+    has_controllers: bool = False
+    look: int = 10_000
+    is_hunted: bool = True
+    variants: str = ""
+    swarm: str = ""
+    summary: str = ""
+    faults_of: str = ""
+    lift: str = ""
+
+
+def import_object(reference: str) -> Any:
+    """Import ``module:name``. Imports are deferred because no command needs every model."""
+    module, _, name = reference.partition(":")
+    return getattr(import_module(module), name)
+
+
+def _fixed_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
+    return lambda controllers: import_object(reference)
+
+
+def _controller_factory(
+    module: str, stock: str, make: str
+) -> Callable[[tuple[Controller, ...]], Model[Any]]:
+    """Return a factory that uses the layer ``stock``, or calls ``make`` for custom controllers."""
+    return lambda controllers: (
+        import_object(f"{module}:{make}")(controllers)
+        if controllers
+        else import_object(f"{module}:{stock}")
+    )
+
+
+def _served_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
+    """Return a factory for a served model. The layer without custom controllers is cached."""
+    default_layer = cache(lambda: _build_served_layer(reference, ()))
+    return lambda controllers: (
+        _build_served_layer(reference, controllers) if controllers else default_layer()
+    )
+
+
+def _build_served_layer(reference: str, controllers: tuple[Controller, ...]) -> Model[Any]:
+    """Build a served model that validates writes against CEL rules, if CEL is installed."""
+    from wavetank.core.support.cel import cel_rules
+    from wavetank.model.apiserver.admission.config import Admission
+
+    layer: Model[Any] = import_object(reference)(
+        controllers, admission=Admission(rules=cel_rules())
+    )
+    return layer
+
+
+RAFT_INVARIANTS = ("wavetank.invariants.raft",)
+ETCD_INVARIANTS = (*RAFT_INVARIANTS, "wavetank.invariants.etcd")
+KUBE_INVARIANTS = ("wavetank.invariants.kube",)
+NETWORK_INVARIANTS = (*KUBE_INVARIANTS, "wavetank.invariants.network")
+SERVED_INVARIANTS = (*KUBE_INVARIANTS, "wavetank.invariants.served")
+FULL_INVARIANTS = (*ETCD_INVARIANTS, *KUBE_INVARIANTS, "wavetank.invariants.full")
+OPERATIONS_INVARIANTS = ("wavetank.invariants.operations",)
+
+BUILT_IN_WORLDS = (
+    World(
+        "raft",
+        _fixed_factory("wavetank.model.assembled.raft:RAFT"),
+        RAFT_INVARIANTS,
+        "wavetank.report.model_views.raft",
+        look=20_000,
+        variants="wavetank.core.variants.raft:VARIANTS",
+        swarm="wavetank.core.variants.raft:random_config",
+        summary="A Raft group, as in etcd-io/raft",
+    ),
+    World(
+        "etcd",
+        _fixed_factory("wavetank.model.assembled.etcd:ETCD"),
+        ETCD_INVARIANTS,
+        "wavetank.report.model_views.etcd",
+        look=15_000,
+        variants="wavetank.core.variants.etcd:VARIANTS",
+        swarm="wavetank.core.variants.etcd:random_config",
+        summary="An etcd cluster on Raft, with clients, watches and leases",
+    ),
+    World(
+        "kube",
+        _controller_factory("wavetank.model.assembled.kube", "KUBE", "kube_layer"),
+        KUBE_INVARIANTS,
+        "wavetank.report.model_views.kube",
+        has_controllers=True,
+        variants="wavetank.core.variants.kube:VARIANTS",
+        swarm="wavetank.core.variants.kube_swarm:random_config",
+        summary="API servers, controllers, scheduler and kubelets, with etcd as a single store",
+    ),
+    World(
+        "network",
+        _controller_factory("wavetank.model.assembled.network", "NETWORK", "network_layer"),
+        NETWORK_INVARIANTS,
+        "wavetank.report.model_views.network",
+        has_controllers=True,
+        look=2_000,
+        variants="wavetank.core.variants.network:VARIANTS",
+        swarm="wavetank.search.generation.network:random_config",
+        summary="The kube model with kube-proxy, DNS, Ingress and client requests",
+        faults_of="kube",
+    ),
+    World(
+        "full",
+        _controller_factory("wavetank.model.assembled.full", "FULL", "full_layer"),
+        FULL_INVARIANTS,
+        "wavetank.report.model_views.full",
+        has_controllers=True,
+        look=2_000,
+        variants="wavetank.core.variants.full:VARIANTS",
+        swarm="wavetank.search.generation.full:random_config",
+        summary="The kube model on a replicated etcd cluster",
+        faults_of="kube",
+        lift="wavetank.model.assembled.full:_lifted",
+    ),
+    World(
+        "operations",
+        _controller_factory(
+            "wavetank.model.assembled.operations", "OPERATIONS", "operations_layer"
+        ),
+        OPERATIONS_INVARIANTS,
+        "wavetank.report.model_views.kube",
+        has_controllers=True,
+        is_hunted=False,
+        summary="Rollouts and drains without faults, for `check` and `whatif`",
+    ),
+    World(
+        "traffic",
+        _controller_factory("wavetank.model.assembled.traffic", "TRAFFIC", "traffic_layer"),
+        OPERATIONS_INVARIANTS,
+        "wavetank.report.model_views.network",
+        has_controllers=True,
+        is_hunted=False,
+        summary="Client requests during rollouts and drains, for `check`",
+    ),
+    World(
+        "served",
+        _served_factory("wavetank.model.assembled.served:served_layer"),
+        SERVED_INVARIANTS,
+        "wavetank.report.model_views.served",
+        has_controllers=True,
+        is_hunted=False,
+        variants="wavetank.core.variants.served:VARIANTS",
+        summary="The kube model with external clients, for `serve` and `hunt --operator`",
+    ),
+    World(
+        "served-full",
+        _served_factory("wavetank.model.assembled.served_full:served_full_layer"),
+        FULL_INVARIANTS,
+        "wavetank.report.model_views.served_full",
+        has_controllers=True,
+        is_hunted=False,
+        summary="The full model with external clients, for `serve --model full`",
+    ),
+)
+"""The built-in models, smallest first."""
+
+DEFAULT_WORLD = BUILT_IN_WORLDS[0].name
+"""The default model for hunts."""
+
+MANIFESTS_WORLD = "kube"
+"""The model that is built from manifests."""
+
+OPERATIONS_WORLD = "operations"
+"""The model that simulates rollouts and drains of manifests without faults."""
+
+
+@frozen
+class _Registration:
+    """A user extension, and the ``file:line`` at which it was registered."""
+
+    what: Any
+    place: str
+
+
+_worlds: dict[str, World] = {world.name: world for world in BUILT_IN_WORLDS}
+_world_locations: dict[str, str] = {}
+_rules: dict[str, tuple[_Registration, ...]] = {}
+_controllers: dict[str, _Registration] = {}
+
+
+def worlds() -> tuple[World, ...]:
+    """Return the models that can be hunted: built-in ones first, smallest first, then custom
+    ones.
+    """
+    return tuple(world for world in _worlds.values() if world.is_hunted)
+
+
+def all_worlds() -> tuple[World, ...]:
+    """Return every model, including those that only other commands than ``hunt`` run."""
+    return tuple(_worlds.values())
+
+
+def world_names() -> tuple[str, ...]:
+    """Return the names of the models that can be hunted, in the order of :func:`worlds`."""
+    return tuple(world.name for world in worlds())
+
+
+def invariants_of(name: str) -> tuple[str, ...]:
+    """Return the modules that declare a model's invariants; none for an unregistered layer."""
+    world = _worlds.get(name)
+    places = () if world is None else world.invariants
+    return tuple(module for place in places for module in invariant_modules(place))
+
+
+def world_named(name: str) -> World:
+    """Return the entry for a model. Raises ``BadInput`` with suggestions for an unknown name."""
+    if name not in _worlds:
+        raise BadInput(
+            f"unknown model {truncate_name(name)!r}{did_you_mean(name, _worlds)}; "
+            f"choose from: {', '.join(_worlds)}"
+        )
+    return _worlds[name]
+
+
+def variants_of(name: str) -> Mapping[str, Any]:
+    """Return a model's named variants: configurations that make rare behaviour frequent."""
+    place = world_named(name).variants
+    found: Mapping[str, Any] = import_object(place) if place else {}
+    return found
+
+
+def swarm_of(name: str) -> Callable[[Any], Any] | None:
+    """Return the function that draws a random configuration for a model, or None."""
+    place = world_named(name).swarm
+    return import_object(place) if place else None
+
+
+def model_named(name: str) -> Model[Any]:
+    """Return the model of this name, including the rules and controllers that users have added.
+
+    Raises ``BadInput`` if the model is unknown or an extension is incompatible with it.
+    """
+    world = world_named(name)
+    added = tuple(_controllers.values()) if world.has_controllers else ()
+    try:
+        layer = world.make(tuple(each.what for each in added))
+    except ValueError as error:
+        locations = ", ".join(each.place for each in added) or name
+        raise BadInput(f"{locations}: {error}") from None
+    for each in _added_rules(name):
+        is_inherited = each not in _rules.get(name, ())
+        if is_inherited and any(row.name == each.what.name for row in layer.rules):
+            continue
+        try:
+            layer = layer.with_rules(_adapted(each.what, world, layer))
+        except ValueError as error:
+            raise BadInput(f"{each.place}: {error}") from None
+    return layer
+
+
+layer_named = model_named
+
+
+def is_fault_rule(rule: Row[Any]) -> bool:
+    """Return whether ``fault_rule`` made this rule."""
+    return isinstance(rule, Rule) and isinstance(rule.step, Strike)
+
+
+def _adapted(rule: Row[Any], world: World, layer: Model[Any]) -> Row[Any]:
+    """Return a custom rule as a row of ``layer``. A fault can then take that model's actions."""
+    if not isinstance(rule, Rule) or not is_fault_rule(rule):
+        return rule
+    if not world.lift:
+        return custom_fault_rule(rule, layer)
+    lifted: Row[Any] = import_object(world.lift)(
+        custom_fault_rule(rule, layer_named(world.faults_of))
+    )
+    return lifted
+
+
+def _added_rules(name: str) -> tuple[_Registration, ...]:
+    """Return the rules that were added to a model, and the custom faults that it inherits."""
+    own, world = _rules.get(name, ()), _worlds.get(name)
+    inherited = (
+        each
+        for each in _rules.get(world.faults_of if world else "", ())
+        if is_fault_rule(each.what) and all(each.what.action is not it.what.action for it in own)
+    )
+    return (*own, *inherited)
+
+
+def custom_faults(layer: Model[Any]) -> tuple[str, ...]:
+    """Return the names of a model's custom faults that have a limit of their own."""
+    rules = (each.what for each in _added_rules(layer.name) if is_fault_rule(each.what))
+    added = {rule.action: rule.fault for rule in rules if rule.fault not in BUILT_IN_FAULTS}
+    if not added:
+        return ()
+    shared = {row.fault for row in layer.rules if row.action not in added}
+    own = {row.fault for row in layer.rules if row.fault and row.action in added}
+    return tuple(sorted(own - shared))
+
+
+def is_extended(name: str) -> bool:
+    """Return whether the model is user-defined, or has custom rules or controllers."""
+    world = _worlds.get(name)
+    has_own_controllers = world is not None and world.has_controllers and bool(_controllers)
+    return name in _world_locations or bool(_added_rules(name)) or has_own_controllers
+
+
+def registrations() -> set[tuple[str, str]]:
+    """Return (model, name) for each custom model, and each custom rule and controller in one."""
+    found = {(name, "") for name in _world_locations}
+    for name, world in _worlds.items():
+        found.update((name, f"rule {each.what.name}") for each in _added_rules(name))
+        found.update((name, f"controller {each}") for each in _controllers if world.has_controllers)
+    return found
+
+
+def custom_controllers() -> dict[str, Controller]:
+    """Return the custom controllers, keyed by the source location that registered each."""
+    return {e.place: e.what for e in _controllers.values() if e.what.configured is None}
+
+
+def controller_locations() -> dict[str, str]:
+    """Return the source location of each custom controller and scheduler, by name."""
+    return {name: each.place for name, each in _controllers.items()}
+
+
+@contextmanager
+def without_controllers(names: Collection[str]) -> Iterator[None]:
+    """Leave these custom controllers out of every model that is built in the block."""
+    before = dict(_controllers)
+    for name in names:
+        del _controllers[name]
+    try:
+        yield
+    finally:
+        restored = before | _controllers  # in the order of registration
+        _controllers.clear()
+        _controllers.update(restored)
+
+
+def custom_plugins() -> tuple[Any, ...]:
+    """Return the custom scheduler plugins."""
+    built = (each.what for each in _controllers.values() if each.what.configured is not None)
+    return tuple(plugin for each in built for plugin in each.start.plugins)
+
+
+def custom_rules(name: str) -> dict[str, str]:
+    """Return the names of a model's custom rules, each with its source location."""
+    return {each.what.name: each.place for each in _added_rules(name)}
+
+
+def register_rule(name: str, rule: Row[Any], place: str) -> None:
+    """Register a rule for the model ``name``, unless its action class is already registered."""
+    present = _rules.get(name, ())
+    if all(each.what.action is not rule.action for each in present):
+        _rules[name] = (*present, _Registration(rule, place))
+
+
+def register_controller(controller: Controller, place: str) -> None:
+    """Register a controller for every model that runs controllers.
+
+    Raises ``ValueError`` if its name was registered from a different location.
+    """
+    known = _controllers.get(controller.name)
+    if known is not None and known.place != place:
+        raise ValueError(
+            f"controller {controller.name!r} is already defined "
+            f"at {known.place}; choose another name"
+        )
+    _controllers[controller.name] = _Registration(controller, place)
+
+
+def register_world(world: World, place: str) -> None:
+    """Register a model. Raises ``ValueError`` if its name was registered from another location."""
+    if world.name in _worlds and _world_locations.get(world.name) != place:
+        known = _world_locations.get(world.name, "wavetank")
+        raise ValueError(f"model {world.name!r} is already defined by {known}; choose another name")
+    _worlds[world.name] = world
+    _world_locations[world.name] = place

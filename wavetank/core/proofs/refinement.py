@@ -1,0 +1,154 @@
+"""Refinement checks as opt-in invariants, so that a failure is shrunk, saved and replayed.
+
+The invariant ``refines_raft`` keeps the abstract state of the proof ``raft`` in a ghost variable.
+These invariants are not registered: they are checked, and z3 is imported, only when asked for.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from functools import cache
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.invariants.ghosts import Ghost
+from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.invariants.proofs import REFINED_COMPONENTS
+from wavetank.model.interface import Action, Model
+from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.model.values import frozen
+
+if TYPE_CHECKING:
+    from wavetank.invariants.proofs.refinement.mapping import Refinement
+
+PREFIX = "refines_"
+
+Tally = Counter[tuple[str, str, str]]
+"""Counts by unit (``steps`` or ``runs``), proof, and the reason for not being covered or ""."""
+
+_tally: Tally = Counter()
+"""What this process has checked. In the ghost variable, a count would make every state distinct."""
+
+
+@frozen
+class Tracked:
+    """The value of a refinement's ghost variable.
+
+    - ``state``: the mapping's state; None once the run has failed or left the proof for good.
+    - ``gap``: why the current state is not covered, or "".
+    - ``first_gap``: the first such reason in the run.
+    - ``failure``: why a step was not an abstract step, or "".
+    """
+
+    state: Hashable
+    gap: str = ""
+    first_gap: str = ""
+    failure: str = ""
+
+
+def refinement_names(layer: Model[Any]) -> tuple[str, ...]:
+    """Return the names of the refinement invariants that apply to a model, importing nothing."""
+    parts = {component.name for component in layer.components}
+    return tuple(PREFIX + name for name, part in REFINED_COMPONENTS.items() if part in parts)
+
+
+def is_refinement(invariant: Invariant) -> bool:
+    """Return whether the invariant is a refinement check."""
+    return invariant.check.__module__ == __name__
+
+
+@keyword_aliases(layer="model")
+def refinement_invariants(model: Model[Any]) -> tuple[Invariant, ...]:
+    """Return the invariants that check a model against the proofs. Raises ``BadInput`` if none."""
+    names = refinement_names(model)
+    if not names:
+        raise BadInput(f"no proof is tied to the {model.name} model, so there is nothing to refine")
+    return tuple(map(refinement_invariant, names))
+
+
+@cache
+def refinement_invariant(name: str) -> Invariant:
+    """Return the invariant with one of the names from :func:`refinement_names`."""
+    proof = name.removeprefix(PREFIX)
+    component = REFINED_COMPONENTS[proof]
+    mapping = import_module(f"wavetank.invariants.proofs.refinement.{proof}").REFINEMENT
+
+    def check(_before: Any, _action: Action, _after: Any, tracked: Tracked) -> Iterator[str]:
+        if tracked.failure:
+            yield tracked.failure
+        else:
+            _tally["steps", proof, tracked.gap] += 1
+
+    doc = f"Every step is a step of the system of the proof {proof}, or leaves its state unchanged."
+    ghosts = (_ghost(name, component, mapping),)
+    source = f"invariants/proofs/{proof}.py"
+    return Invariant(name, component, Kind.TRANSITION, source, check, doc, ghosts=ghosts)
+
+
+def _ghost(name: str, component: str, mapping: Refinement) -> Ghost[Tracked]:
+    from wavetank.invariants.proofs.language.interpreter import NotAStep
+    from wavetank.invariants.proofs.refinement.mapping import NotCovered
+
+    def advance(old: Tracked, function: Any, *arguments: Any) -> Tracked:
+        try:
+            state = function(*arguments)
+        except NotCovered as reason:
+            return Tracked(None, str(reason), old.first_gap or str(reason))
+        except NotAStep as failure:
+            return Tracked(None, failure=str(failure))
+        if state is old.state:
+            return old
+        gap = mapping.gap(state)
+        return Tracked(state, gap, old.first_gap or gap)
+
+    def fold(old: Tracked, before: Any, seen: Any, after: Any) -> Tracked:
+        if old.state is None:
+            return old
+        return advance(old, mapping.step, old.state, before, seen, after)
+
+    def start(part: Any) -> Tracked:
+        return advance(Tracked(None), mapping.start, part)
+
+    return Ghost(name, component, "The abstract state of a proof.", start, fold, mapping.sees)
+
+
+def tally_run(ghosts: Mapping[str, Hashable], tally: Tally = _tally) -> None:
+    """Count a finished run, given its ghost variables. It is covered only if every step was."""
+    for name, value in ghosts.items():
+        if type(value) is Tracked and not value.failure:
+            tally["runs", name.removeprefix(PREFIX), value.first_gap] += 1
+
+
+def take_tally() -> Tally:
+    """Return what this process has checked since the last call."""
+    taken = _tally.copy()
+    _tally.clear()
+    return taken
+
+
+def summarize(tally: Tally) -> dict[str, dict[str, Any]]:
+    """Return, by proof and unit, the number covered and the numbers not covered by reason."""
+    summary: dict[str, dict[str, Any]] = {}
+    for (unit, proof, gap), count in sorted(tally.items(), key=lambda item: item[0][::-1]):
+        counts = summary.setdefault(proof, {}).setdefault(unit, {"covered": 0, "not_covered": {}})
+        if gap:
+            counts["not_covered"][gap] = count
+        else:
+            counts["covered"] = count
+    return dict(sorted(summary.items()))
+
+
+def format_tally(tally: Tally) -> Iterable[str]:
+    """Yield one line for each proof, and one for each reason why it did not cover everything."""
+    for proof, units in summarize(tally).items():
+        shares = []
+        for unit, counts in sorted(units.items(), reverse=True):
+            covered = counts["covered"]
+            total = covered + sum(counts["not_covered"].values())
+            shares.append(f"{covered:,} of {total:,} {unit} ({100 * covered // total}%)")
+        yield f"refinement of {proof}: covered {' and '.join(shares)}"
+        unit = max(units)
+        for gap, count in units[unit]["not_covered"].items():
+            yield f"  not covered ({count:,} of the {unit}): {gap}"

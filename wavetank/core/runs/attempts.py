@@ -1,0 +1,123 @@
+"""The shrinker's oracle: tests whether a list of actions still violates the invariant."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Generic, TypeVar
+
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import Checker, CheckerState
+from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.interface import Action
+
+W = TypeVar("W")
+
+
+class ShrinkTimeout(Exception):
+    """Raised when the time limit for shrinking has passed."""
+
+
+def _minimal_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
+    """Return the smallest checker that reproduces the violation.
+
+    It checks only ``invariant``, unless that fails only while recovery waits for the other
+    ``eventually`` invariants.
+    """
+    alone = Checker.of(run.layer, (invariant,))
+    liveness = [each for each in run.checker.invariants if each.kind is Kind.EVENTUALLY]
+    if invariant.kind is not Kind.EVENTUALLY or len(liveness) < 2:
+        return alone
+    replayed = Run(run.layer, run.config, alone)
+    return (
+        alone
+        if replayed.follow(run.actions) or replayed.settle()
+        else Checker.of(run.layer, liveness)
+    )
+
+
+class ShrinkAttempts(Generic[W]):
+    """Shrinker state: the ``best`` run that violates ``invariant``, and the ``count`` of runs
+    tried.
+
+    A prefix shared with the best run is not executed again, and neither is a candidate that has
+    already failed. If ``calm`` is set, each attempt ends with the recovery phase.
+    """
+
+    def __init__(
+        self,
+        run: Run[W],
+        invariant: Invariant,
+        on_progress: Callable[[int], None],
+        enough: Callable[[], bool],
+    ) -> None:
+        self.best, self.layer, self.invariant = run, run.layer, invariant
+        self.calm = invariant.kind is Kind.EVENTUALLY
+        self.count = 0
+        self._on_progress, self._enough = on_progress, enough
+        self._checker = _minimal_checker(run, invariant)
+        self._start = Run(run.layer, run.config, self._checker)
+        self._along: list[tuple[W, CheckerState]] = []
+        self._failed: set[tuple[Action, ...]] = set()
+
+    def before(self, position: int) -> Run[W]:
+        """Return the best run up to the action at ``position``. Raises :class:`ShrinkTimeout`."""
+        if self._enough():
+            raise ShrinkTimeout
+        run = Run.resume(self._start)
+        known = min(position, len(self._along))
+        if known:
+            run.world, run.readings = self._along[known - 1]
+            run.actions = self.best.actions[:known]
+        for action in self.best.actions[known:position]:
+            if run.findings or not run.try_step(action) or run.findings:
+                break
+            self._along.append((run.world, run.readings))
+        return run
+
+    def breaks(self, actions: Sequence[Action]) -> Run[W] | None:
+        """Run ``actions``, skipping disabled ones; return the run if it violates the invariant."""
+        candidate = tuple(actions)
+        if candidate in self._failed:
+            return None
+        run = self.before(self._in_common(actions))
+        if self._ends_broken(run, actions[len(run.actions) :]):
+            return run
+        self._failed.add(candidate)
+        return None
+
+    def breaks_in(self, config: Any, actions: Sequence[Action]) -> Run[W] | None:
+        """Run ``actions`` in another configuration; return the run if it violates the invariant."""
+        if self._enough():
+            raise ShrinkTimeout
+        run = Run(self.layer, config, self._checker)
+        return run if self._ends_broken(run, actions) else None
+
+    def shortens(self, actions: Sequence[Action]) -> bool:
+        """Return whether ``actions`` give a shorter counterexample, and if so make it the best."""
+        run = self.breaks(actions)
+        if run is None or len(run.actions) >= len(self.best.actions):
+            return False
+        self.keep(run)
+        return True
+
+    def keep(self, run: Run[W]) -> None:
+        """Make ``run`` the best run."""
+        if run.config is not self.best.config:
+            self._start = Run(self.layer, run.config, self._checker)
+            self._along.clear()
+            self._failed.clear()
+        del self._along[self._in_common(run.actions) :]
+        previous, self.best = self.best, run
+        if len(run.actions) < len(previous.actions):
+            self._on_progress(len(run.actions))
+
+    def _in_common(self, actions: Sequence[Action]) -> int:
+        best = self.best.actions
+        limit = min(len(best), len(actions))
+        return next((index for index in range(limit) if best[index] is not actions[index]), limit)
+
+    def _ends_broken(self, run: Run[W], actions: Sequence[Action]) -> bool:
+        self.count += 1
+        if not run.findings and not run.follow(actions) and self.calm:
+            run.settle()
+        return any(finding.invariant.name == self.invariant.name for finding in run.findings)

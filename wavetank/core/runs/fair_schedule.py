@@ -1,0 +1,251 @@
+"""The fair schedule of a cluster: healthy components finish their work before time passes.
+
+Scenarios, timelines and ``run_for`` all use it. Its methods yield enabled actions, and read the
+resulting state when they are resumed, so each caller takes and checks the steps in its own way.
+
+In one *pass*, whatever has stopped without a fault restarts, and then every process has a turn.
+When a pass does nothing, containers start, complete and stop. When none can, the cluster is *idle*,
+and time advances to the next timer. Faults stay in place (``outages.py``).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from random import Random
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.runs.guards import GuardCache
+from wavetank.core.runs.outages import Outages
+from wavetank.invariants.deadlines.fair_time import MAX_ELECTION_ROUNDS, only_retried
+from wavetank.invariants.deadlines.repairs import plane_of, repairs_of
+from wavetank.invariants.deadlines.timers import events_in, has_changed, last_poll_in
+from wavetank.model.cluster.cast import KUBELET
+from wavetank.model.cluster.clock import PASSING_WITH_LEADERS, PassTime, PassUntilDue, due_in
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
+from wavetank.model.cluster.leadership import elects
+from wavetank.model.cluster.recovery import action_for_each, calm_round, happenings
+from wavetank.model.cluster.work import CatchUp, Relist
+from wavetank.model.interface import Action, Model
+from wavetank.model.sorts import ProcessName
+
+MAX_FUTILE_PASSES = 3
+"""Number of successive passes without an effect, after which the processes count as idle.
+
+The model retries a failed reconcile at once, where a real controller would back off.
+"""
+
+MAX_PASSES = 200
+"""Number of passes, besides one for each pod, after which time passes in a cluster that is busy."""
+
+QUIET_SECONDS = 330
+"""Seconds without a change after which a repeating timer is taken to have no further effect."""
+
+MIN_SECONDS, MAX_TICKS, MAX_CHANGES = 420, 150, 8
+"""A cluster that never becomes quiet has played out after ``MIN_SECONDS``, which cover an eviction
+from a lost node, and either that many steps of time or that many moments at which it changed.
+"""
+
+FINAL_SECONDS = 3600
+"""The time that passes at once when nothing more can happen, so that deadlines expire."""
+
+_SLOW_STOPS = (BecomeReady, StopContainer, FinishContainer)
+
+
+@frozen
+class Order:
+    """The order in which a fair schedule takes the steps that are possible at one time.
+
+    - ``shuffle``: the seed that orders the controllers; 0 for their order of creation.
+    - ``last``: a process that works only when nothing else can happen; "" for none.
+    - ``containers``: ``start first``, so that terminating pods linger; ``stop first``, with one pod
+      at a time; or ``together``.
+    """
+
+    shuffle: int = 0
+    last: str = ""
+    containers: str = "start first"
+
+
+USUAL_ORDER = Order()
+
+
+class FairSchedule:
+    """The schedule of one run, whose present state ``current`` returns.
+
+    To leave faults in place and to skip idle time, it must be told every step with :meth:`note`.
+    """
+
+    def __init__(
+        self, layer: Model[Any], current: Callable[[], Any], order: Order = USUAL_ORDER
+    ) -> None:
+        self.order, self.outages = order, Outages(layer)
+        self._layer, self._current = layer, current
+        self._guards = GuardCache(layer)
+        self._turn: Callable[[Any], Action] = next(
+            (row.action for row in layer.rules if row.name == "work_off"), CatchUp
+        )
+        self._idle: Any = None
+        self._seen: ControlPlane | None = None
+        self._changed_at = self._polled_at = self._changes = 0
+
+    def note(self, before: Any, action: Action, after: Any) -> None:
+        """Record a step of the run, whoever chose it."""
+        if self.outages.note(before, action, after):
+            self._seen = None
+
+    def fairly(self, action: Action) -> Iterable[Action]:
+        """Return the action, or the fair steps that replace it if it passes time."""
+        if isinstance(action, PassTime):
+            return self.pass_time(action.seconds)
+        if isinstance(action, PassUntilDue):
+            return self.pass_time(due_in(self._plane)[action.step])
+        return (action,)
+
+    def heal(self, repairs: Iterable[Action] | None = None) -> Iterator[Action]:
+        """Yield the withheld repairs, or only those among ``repairs``."""
+        wanted = set(self.outages.held if repairs is None else repairs)
+        for repair in self.outages.in_order(self._current()):
+            if repair in wanted:
+                self.outages.release(repair)
+                self._seen = self._idle = None
+                yield from self._enabled((repair,))
+
+    # Work.
+
+    def work(self) -> Iterator[Action]:
+        """Yield steps until the cluster is idle. No time passes."""
+        if ends := self.outages.ends_in(self._plane.clock):
+            yield from self.heal(repair for repair, seconds in ends.items() if seconds <= 0)
+        if self._current() is self._idle:
+            return
+        futile, others = 0, self._other_rounds()
+        for _ in range(MAX_PASSES + len(self._plane.objects("Pod"))):
+            before = self._current()
+            yield from self._enabled(self._repairs())
+            yield from self._enabled(self._turns())
+            futile = futile + 1 if only_retried(before, self._current()) else 0
+            if self._current() is before or futile >= MAX_FUTILE_PASSES:
+                before, futile = self._current(), 0
+                for group in self._when_processes_are_idle(others):
+                    yield from self._enabled(group)
+                    if self._current() is not before:
+                        break
+                else:
+                    break
+        self._idle = self._current()
+
+    @property
+    def _plane(self) -> ControlPlane:
+        return plane_of(self._current())
+
+    def _enabled(self, actions: Iterable[Action]) -> Iterator[Action]:
+        current, held, enabled = self._current, self.outages.held, self._guards.rule_if_enabled
+        for action in actions:
+            if enabled(current(), action) and not (held and action in held):
+                yield action
+
+    def _repairs(self) -> list[Action]:
+        plane, late = self._plane, self.outages.late
+        relists = action_for_each(Relist, plane.streams)
+        return [*repairs_of(plane), *(e for e in relists if not (late and e in late))]
+
+    def _turns(self) -> Sequence[Action]:
+        """Return each process's turn. Kubelets are first, so that heartbeats are on time."""
+        names, late = self._plane.names, self.outages.late
+        if self.order.last or late:
+            names = tuple(n for n in names if n != self.order.last and CatchUp(n) not in late)
+        others = [name for name in names if not name.startswith(KUBELET)]
+        if self.order.shuffle:
+            Random(self.order.shuffle).shuffle(others)
+        return action_for_each(self._turn, (*(n for n in names if n.startswith(KUBELET)), *others))
+
+    def _when_processes_are_idle(
+        self, others: Iterator[Iterable[Action]]
+    ) -> Iterator[Iterable[Action]]:
+        """Yield groups of actions. The first that has an effect is followed by another pass."""
+        actions = happenings(self._plane)
+        if self.order.containers == "together":
+            yield actions
+            return
+        if self.order.containers == "stop first":
+            yield from ((e,) for kind in _SLOW_STOPS[::-1] for e in actions if type(e) is kind)
+        else:
+            yield from ([each for each in actions if type(each) is kind] for kind in _SLOW_STOPS)
+        late, self.outages.late = self.outages.late, {}
+        yield [self._turn(each.process) if isinstance(each, CatchUp) else each for each in late]
+        if self.order.last in self._plane.processes:
+            yield self._unless_futile(self._turn(self.order.last), self._current())
+        yield from others
+
+    def _unless_futile(self, turn: Action, state: Any) -> tuple[Action, ...]:
+        """Return the turn of the process that works last, unless it would only retry."""
+        if self._layer.why_not(state, turn) is not None:
+            return ()
+        name = ProcessName(self.order.last)
+        after = self._layer.step(state, turn).world
+        is_retry = plane_of(after).processes[name].queue == plane_of(state).processes[name].queue
+        return () if is_retry and only_retried(state, after) else (turn,)
+
+    def _other_rounds(self) -> Iterator[Iterable[Action]]:
+        """Yield what a model adds to the control plane's work: etcd's rounds, or clients' calls."""
+        for _ in range(MAX_ELECTION_ROUNDS):
+            state = self._current()
+            plane = plane_of(state)
+            actions, own = self._layer.calm(state), calm_round(plane)
+            yield actions[len(own) :] if plane is state else actions[: -len(own)]
+            if plane is state or self._current().leader() is not None:
+                return
+
+    # Time.
+
+    def run_for(self, seconds: int) -> Iterator[Action]:
+        """Yield the steps of that many seconds, and the work that is due at their end."""
+        yield from self.pass_time(seconds)
+        yield from self.work()
+
+    def pass_time(self, seconds: int) -> Iterator[Action]:
+        """Yield steps until that many seconds have passed. The last one passes time."""
+        end = self._plane.clock + seconds
+        while (left := end - self._plane.clock) > 0:
+            yield from self.work()
+            yield self._tick(min((left, *self._waits()[:1])))
+
+    def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
+        """Yield steps until the effects of what has happened so far have played out.
+
+        It goes on at least until the time that ``waits_until`` returns, such as a deadline.
+        """
+        began, changes, ticks = self._plane.clock, self._changes, 0
+        last_due = 0
+        while True:
+            yield from self.work()
+            waits, clock = self._waits(), self._plane.clock
+            if clock == self._changed_at:
+                last_due = clock + max((QUIET_SECONDS, *waits, *events_in(self._plane)))
+            is_late = clock >= max(last_due, waits_until())
+            is_quiet = not waits or (is_late and not elects(self._plane))
+            if is_quiet:
+                yield self._tick(max(FINAL_SECONDS, waits_until() - clock))
+                return
+            is_restless = ticks >= MAX_TICKS or self._changes - changes > MAX_CHANGES
+            if is_restless and clock >= max(began + MIN_SECONDS, waits_until()):
+                return
+            ticks += 1
+            yield self._tick(waits[0])
+
+    def _waits(self) -> tuple[int, ...]:
+        """Return the seconds until each timer that matters in an idle cluster, ascending."""
+        plane = self._plane
+        if self._seen is None or has_changed(self._seen, plane):
+            self._changed_at, self._polled_at = plane.clock, plane.clock + last_poll_in(plane)
+            self._changes += 1
+        self._seen = plane
+        waits = due_in(plane) if plane.clock < self._polled_at else events_in(plane)
+        ends = self.outages.ends_in(plane.clock).values()
+        return tuple(sorted((*waits, *ends))) if ends else waits
+
+    def _tick(self, seconds: int) -> PassTime:
+        return PassTime(min(seconds, *PASSING_WITH_LEADERS) if elects(self._plane) else seconds)

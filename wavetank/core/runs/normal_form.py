@@ -1,0 +1,304 @@
+"""Canonicalization of counterexamples, so that the same cause gives the same trace.
+
+Members, clients and nodes are numbered in the order in which they act. Independent actions are
+sorted in rule order. Participants that play no part are removed from the configuration. No symmetry
+or independence is assumed: each change is executed, and kept only if the invariant is still
+violated.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from enum import Enum
+from itertools import combinations, islice
+from typing import Any
+
+import attrs
+
+from wavetank.core.runs.attempts import ShrinkAttempts
+from wavetank.core.runs.run import Run, describe_unknown_value, why_not_enabled
+from wavetank.core.runs.step_failures import InvariantRaised
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Model
+from wavetank.model.renaming import renamed
+from wavetank.model.sorts import MemberId
+
+COUNT_FIELDS = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
+"""Configuration fields that count participants, each with its minimum."""
+
+LIST_FIELDS = ("patches", "deletions", "edits", "static_pods", "objects", "spare_nodes", "nodes")
+"""Configuration fields that list participants."""
+
+INTERCHANGEABLE_FIELDS = ("client", "key")
+"""Action fields whose values are interchangeable names."""
+
+MAX_REPLACEMENTS = 6
+"""Maximum number of actions of other kinds that are tried in place of one action."""
+
+
+def _fields(value: Any) -> dict[str, Any]:
+    return attrs.asdict(value, recurse=False)
+
+
+def _sort_key(layer: Model[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
+    """Return the sort key for a list of actions: each action's rule index, then its fields."""
+    places = {row.action: place for place, row in enumerate(layer.rules)}
+    return [(places[type(action)], repr(action)) for action in actions]
+
+
+def try_smaller_actions(attempts: ShrinkAttempts[Any], actions: Sequence[Action]) -> bool:
+    """Return whether ``actions`` sort before the best run and also violate the invariant.
+
+    If so, they become the best run.
+    """
+    best = attempts.best.actions
+    if _sort_key(attempts.layer, actions) >= _sort_key(attempts.layer, best):
+        return False
+    run = attempts.breaks(actions)
+    if run is None or (run.actions != actions and len(run.actions) >= len(best)):
+        return False
+    attempts.keep(run)
+    return True
+
+
+def sort_actions(attempts: ShrinkAttempts[Any]) -> None:
+    """Move to each position the first action, in rule order, that can be moved there."""
+    layer, position = attempts.layer, 0
+    while position < len(attempts.best.actions) - 1:
+        actions, world = attempts.best.actions, attempts.before(position).world
+        ranks = _sort_key(layer, actions)
+        for index in sorted(range(position, len(actions)), key=ranks.__getitem__):
+            moved = [
+                *actions[:position],
+                actions[index],
+                *actions[position:index],
+                *actions[index + 1 :],
+            ]
+            if index == position or (
+                why_not_enabled(layer, world, actions[index]) is None
+                and try_smaller_actions(attempts, moved)
+            ):
+                break
+        position += 1
+
+
+def use_simpler_kinds(attempts: ShrinkAttempts[Any]) -> None:
+    """Replace actions with earlier kinds by the same actor, such as writing one key instead of
+    all.
+    """
+    layer, position = attempts.layer, 0
+    while not attempts.calm and position < len(actions := attempts.best.actions):
+        action, world = actions[position], attempts.before(position).world
+        actor_fields = list(_fields(action).items())[:2]
+        earlier = layer.rules[: _sort_key(layer, [action])[0][0]] if actor_fields else ()
+        similar_rules = (
+            row
+            for row in earlier
+            if actor_fields[0][0] in attrs.fields_dict(row.action)  # type: ignore[arg-type]
+        )
+        candidates = (
+            candidate
+            for row in similar_rules
+            for candidate in row.enabled(world)
+            if list(_fields(candidate).items())[: len(actor_fields)] == actor_fields
+        )
+        for candidate in islice(candidates, MAX_REPLACEMENTS):
+            if try_smaller_actions(
+                attempts, [*actions[:position], candidate, *actions[position + 1 :]]
+            ):
+                break
+        position += 1
+
+
+def canonicalize_names(attempts: ShrinkAttempts[Any]) -> None:
+    """Swap pairs of members, clients, keys or nodes so that the lower one appears first.
+
+    Also try letting the lower member, client or key play both roles.
+    """
+    for swap in list(_generate_renamings(attempts.best)):
+        try_smaller_actions(attempts, [swap(action) for action in attempts.best.actions])
+
+
+def members_in(action: Action) -> set[int]:
+    """Return the Raft members that an action refers to."""
+    found: set[int] = set()
+
+    def note(member: int) -> int:
+        found.add(member)
+        return member
+
+    renamed(action, {MemberId: note})
+    return found
+
+
+def _generate_renamings(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
+    highest = max((i for action in run.actions for i in members_in(action)), default=0)
+    for low, high in combinations(range(1, highest + 1), 2):
+        yield from map(_member_renaming, ({low: high, high: low}, {high: low}))
+    for field in INTERCHANGEABLE_FIELDS:
+        action = next((each for each in run.actions if field in _fields(each)), None)
+        row = action and run.layer.rule_of(action)
+        values = row.domains(run.world)[list(_fields(action)).index(field)] if row else ()
+        for low, high in combinations(values, 2):
+            yield from (
+                _field_renaming(field, mapping) for mapping in ({low: high, high: low}, {high: low})
+            )
+    text = repr(run.actions)
+    names = [node.metadata.name for node in _nodes_of(run.config)]
+    named = [name for name in names if name in text]
+    for first, second in combinations(dict.fromkeys((*names[: len(named)], *named)), 2):
+        yield _node_renaming({first: second, second: first})
+
+
+def _nodes_of(config: Any) -> tuple[Any, ...]:
+    nodes = getattr(getattr(config, "kube", config), "nodes", ())
+    return tuple(n for n in nodes if hasattr(n, "metadata")) if isinstance(nodes, tuple) else ()
+
+
+def _member_renaming(mapping: dict[int, int]) -> Callable[[Any], Action]:
+    return lambda action: renamed(action, {MemberId: lambda i: mapping.get(i, i)})
+
+
+def _field_renaming(field: str, mapping: dict[Any, Any]) -> Callable[[Any], Action]:
+    return lambda action: (
+        attrs.evolve(action, **{field: mapping[getattr(action, field)]})
+        if getattr(action, field, None) in mapping
+        else action
+    )
+
+
+def _node_renaming(mapping: dict[str, str]) -> Callable[[Any], Action]:
+    """Return a function that renames nodes, also within longer names such as ``kubelet-n1/Pod``."""
+    word = re.compile(rf"\b({'|'.join(map(re.escape, mapping))})\b")
+    return lambda action: type(action)(
+        *(
+            word.sub(lambda found: mapping[found[0]], value) if type(value) is str else value
+            for value in _fields(action).values()
+        )
+    )
+
+
+def minimize_config(attempts: ShrinkAttempts[Any], *, each_needed: bool = False) -> None:
+    """Remove from the configuration whatever the actions do not need to give the same evidence.
+
+    A liveness violation must still be caused by the actions: without nodes, for example, nothing
+    ever converges. ``each_needed`` also checks for each candidate that every action is still
+    necessary, which is slower.
+    """
+    if attempts.calm and not attempts.best.actions:
+        return
+    rows = map(attempts.layer.rule_of, attempts.best.actions)
+    fault_counts = Counter(row.fault for row in rows if row is not None and row.fault)
+    _reduce_config(
+        attempts.best.config,
+        attempts.layer.config(),
+        fault_counts,
+        lambda c: _try_config(attempts, c, each_needed),
+    )
+
+
+def drop_members(attempts: ShrinkAttempts[Any]) -> None:
+    """Remove Raft members while the evidence stays the same. This may make some actions
+    redundant.
+    """
+    best = attempts.best
+    from wavetank.model.raft.group.config import RaftConfig  # slow to import
+
+    group = getattr(best.config, "raft", best.config)
+    if attempts.calm or not isinstance(group, RaftConfig) or group.members == 1:
+        return
+    smaller: Any = attrs.evolve(group, members=group.members - 1)
+    with suppress(ValueError, LookupError, InvariantRaised):  # invalid configuration or member
+        smaller = smaller if group is best.config else attrs.evolve(best.config, raft=smaller)
+        run = attempts.breaks_in(smaller, best.actions)
+        if run is not None and run.actions and _is_equivalent(run, best):
+            attempts.keep(run)
+            drop_members(attempts)
+
+
+def _try_config(attempts: ShrinkAttempts[Any], config: Any, each_needed: bool) -> bool:
+    """Return whether ``config`` gives the same counterexample, and if so adopt it for the best
+    run.
+    """
+    best = attempts.best
+    run = attempts.breaks_in(config, best.actions)
+    if run is None or run.actions != best.actions or not _is_equivalent(run, best):
+        return False
+    if attempts.calm and attempts.breaks_in(config, ()) is not None:
+        return False
+    shorter = (run.actions[:at] + run.actions[at + 1 :] for at in range(len(run.actions)))
+    if each_needed and any(attempts.breaks_in(config, actions) for actions in shorter):
+        return False
+    attempts.keep(run)
+    return True
+
+
+def _is_equivalent(run: Run[Any], best: Run[Any]) -> bool:
+    """Return whether a run fails as the best one does, and still has each member that it names.
+
+    A membership change can be proposed for a member that does not exist.
+    """
+    return _failure_signature(run) == _failure_signature(best) and not any(
+        members_in(action)
+        and describe_unknown_value(run.layer, run.world, action)
+        and not describe_unknown_value(run.layer, best.world, action)
+        for action in run.actions
+    )
+
+
+def _failure_signature(run: Run[Any]) -> tuple[str, str]:
+    """Return the verdict and the evidence without numbers, as revisions and UIDs may shift."""
+    return "" if run.calm is None else run.calm.verdict, strip_numbers(run.findings[0].evidence)
+
+
+def strip_numbers(evidence: Sequence[str]) -> str:
+    """Return the first sentence of the evidence with its numbers removed."""
+    return re.sub(r"\d+( \d+)*", "", "".join(evidence[:1]))
+
+
+def _reduce_config(
+    config: Any, defaults: Any, fault_counts: Counter[str], accepts: Callable[[Any], bool]
+) -> None:
+    """Reduce a configuration field by field, recursively. ``accepts`` tests and adopts a
+    candidate.
+    """
+
+    def takes(value: Any) -> bool:
+        nonlocal config
+        try:
+            smaller = attrs.evolve(config, **{name: value})
+            if smaller == config or not accepts(smaller):
+                return False
+        except (ValueError, LookupError, InvariantRaised):  # invalid configuration or member
+            return False
+        config = smaller
+        return True
+
+    fields = _fields(config)
+    for name in dict.fromkeys(
+        each for each in (*COUNT_FIELDS, *LIST_FIELDS, *fields) if each in fields
+    ):
+        value, default = fields[name], getattr(defaults, name)
+        if name in COUNT_FIELDS and type(value) is int:
+            any(map(takes, range(COUNT_FIELDS[name], value)))
+        elif name in LIST_FIELDS and type(value) is tuple:
+            _reduce_tuple(value, takes)
+        elif name == "faults" and isinstance(value, FrozenMap):
+            takes(FrozenMap({fault: fault_counts[fault] for fault in value if fault_counts[fault]}))
+        elif hasattr(value, "faults") and attrs.has(type(value)) and type(default) is type(value):
+            _reduce_config(value, default, fault_counts, takes)
+        elif default is None or isinstance(value, int | Enum):
+            takes(default)
+
+
+def _reduce_tuple(items: tuple[Any, ...], accepts: Callable[[tuple[Any, ...]], bool]) -> None:
+    size = len(items)
+    while size:
+        for end in range(len(items), 0, -size):
+            smaller = items[: max(end - size, 0)] + items[end:]
+            if accepts(smaller):
+                items = smaller
+        size //= 2

@@ -1,0 +1,92 @@
+"""The faults that are in place in a run, and the actions that would end them.
+
+In the model a fault only causes a failure, and ordinary actions repair it. A schedule leaves a
+fault in place by withholding those actions. They are found by comparing the states before and after
+the fault, so a user's own fault needs no declaration.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from wavetank.invariants.deadlines.repairs import all_repairs, plane_of, uid_of_pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
+from wavetank.model.cluster.failures import SlowAnswer
+from wavetank.model.cluster.work import CatchUp, Relist
+from wavetank.model.interface import Action, Model
+
+
+class Outages:
+    """What the faults of one run have taken down.
+
+    - ``held``: each repair that is withheld until its fault is healed, with that fault.
+    - ``late``: work that a momentary fault has delayed, such as the relist after a broken watch. It
+      runs after all other work, but before time passes.
+    - ``durations``: the seconds after which a fault heals by itself, by the name of its limit.
+    """
+
+    def __init__(self, layer: Model[Any]) -> None:
+        self._layer = layer
+        self.held: dict[Action, Action] = {}
+        self.late: dict[Action, None] = {}
+        self.durations: Mapping[str, int] = {}
+        self._unready: dict[Action, str] = {}
+        self._ends: dict[Action, int] = {}
+
+    def note(self, before: Any, action: Action, after: Any) -> bool:
+        """Record a step. Return whether it began or ended a fault."""
+        row = self._layer.rule_of(action)
+        if row is not None and row.fault:
+            earlier = set(self.held)
+            self._begin(before, action, after)
+            if (seconds := self.durations.get(row.fault)) is not None:
+                end = plane_of(after).clock + seconds
+                self._ends |= {repair: end for repair in self.held if repair not in earlier}
+            return True
+        if self.late:
+            self.late.pop(action, None)
+        if self._unready:
+            self._forget_replaced_pods(plane_of(after))
+        return bool(self.held) and self.release(action)
+
+    def release(self, repair: Action) -> bool:
+        """Stop withholding a repair. Return whether it was withheld."""
+        self._unready.pop(repair, None)
+        self._ends.pop(repair, None)
+        return self.held.pop(repair, None) is not None
+
+    def ends_in(self, clock: int) -> dict[Action, int]:
+        """Return the seconds until each repair of a fault that heals by itself."""
+        return {repair: end - clock for repair, end in self._ends.items()}
+
+    def in_order(self, state: Any) -> list[Action]:
+        """Return the withheld repairs in an order that works."""
+        ordered = [each for each in all_repairs(self._layer, state) if each in self.held]
+        return list(dict.fromkeys((*ordered, *self.held)))
+
+    def _begin(self, before: Any, fault: Action, after: Any) -> None:
+        earlier = set(all_repairs(self._layer, before))
+        repairs = [each for each in all_repairs(self._layer, after) if each not in earlier]
+        self.held |= dict.fromkeys(repairs, fault)
+        was, plane = plane_of(before), plane_of(after)
+        if isinstance(fault, LoseReadiness):
+            self.held[BecomeReady(fault.pod)] = fault
+            self._unready[BecomeReady(fault.pod)] = uid_of_pod(plane, fault.pod)
+        elif isinstance(fault, SlowAnswer):
+            self.late[CatchUp(fault.process)] = None
+        elif not repairs:
+            self.late |= dict.fromkeys(
+                relist
+                for relist in map(Relist, plane.streams)
+                if self._layer.why_not(after, relist) is None
+                and (relist.informer not in was.streams or self._layer.why_not(before, relist))
+            )
+
+    def _forget_replaced_pods(self, plane: ControlPlane) -> None:
+        """End the failing probes of pods that are gone. A successor may have the same name."""
+        for repair, uid in list(self._unready.items()):
+            assert isinstance(repair, BecomeReady)
+            if uid_of_pod(plane, repair.pod) != uid:
+                self.release(repair)

@@ -1,0 +1,369 @@
+"""A run: applies actions to a state one at a time and checks the invariants after each.
+
+Every driver uses :class:`Run`, so the same actions give the same result regardless of which driver
+chose them. Only this package changes the fields of a run; other code calls its methods.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
+from itertools import filterfalse
+from typing import Any, Generic, TypeVar
+
+from attrs import fields, frozen
+
+from wavetank.core.runs.fair_loops import check_loop_or_calm
+from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.step_failures import (
+    STEP_ERRORS,
+    InvariantRaised,
+    begin_step,
+    end_step,
+    finding_for_error,
+    raise_invariant_error,
+    record_progress,
+    running_step,
+)
+from wavetank.invariants.checker import Checker, CheckerState
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import Invariant
+from wavetank.model.digest import digester
+from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action, Model, NotEnabled, Observation, Row, Rule, Transition
+from wavetank.model.same import Same, once
+
+W = TypeVar("W")
+
+INITIAL_STATES_KEPT = 32
+"""Number of recently used configurations whose initial state is cached."""
+
+
+@frozen
+class _InitialCheck(Action):
+    """Placeholder action for the hang watchdog while the initial state is checked."""
+
+
+def check_initial_state(checker: Checker[W], world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
+    """Check the initial state. Raises :class:`InvariantRaised` if an invariant raises or hangs."""
+    config = getattr(world, "config", None)
+    if getattr(getattr(config, "kube", None), "warm_up", 0):
+        return _check_warm_up(checker, config)
+    try:
+        with running_step(_InitialCheck()):
+            return checker.start(world)
+    except STEP_ERRORS as error:
+        raise_invariant_error(error)
+
+
+@once
+def _check_warm_up(checker: Checker[W], config: Any) -> tuple[CheckerState, tuple[Finding, ...]]:
+    """Check the warm-up of a cluster over a replicated etcd, step by step.
+
+    The history invariants of Raft and etcd must see everything since the members started.
+    """
+    late = [inv for inv in checker.invariants if _starts_after_warm_up(inv)]
+    early = Checker.of(checker.layer, (inv for inv in checker.invariants if inv not in late))
+    cold = evolve(config, kube=evolve(config.kube, warm_up=0))
+    run = Run(checker.layer, cold, early if late else checker)
+    for _ in range(config.kube.warm_up):
+        if not run.findings:
+            run.follow(checker.layer.calm(run.world))
+    had, (new, findings) = run.readings, Checker.of(checker.layer, late).start(run.world)
+    monitors, ghosts = had.monitors.update(new.monitors), new.ghosts.update(had.ghosts)
+    readings = CheckerState(monitors, had.unreached + new.unreached, ghosts)
+    return readings, run.findings or findings
+
+
+def _starts_after_warm_up(invariant: Invariant) -> bool:
+    """Return whether it is a user's invariant of the cluster, which expects the pods to be up."""
+    is_built_in = invariant.check.__module__.startswith("wavetank.")
+    return not is_built_in and invariant.component in ("kube", "full")
+
+
+@lru_cache(INITIAL_STATES_KEPT)
+def _initial_state(layer: Same[Model[W]], config: Same[Any]) -> W:
+    return layer.it.start(config.it)
+
+
+@lru_cache(INITIAL_STATES_KEPT)
+def _initial_check(
+    checker: Same[Checker[W]], world: Same[W]
+) -> tuple[CheckerState, tuple[Finding, ...]]:
+    return check_initial_state(checker.it, world.it)
+
+
+def forget_initial_states() -> None:
+    """Clear the cache of initial states. Call this after changing the model's code at run time."""
+    _initial_state.cache_clear()
+    _initial_check.cache_clear()
+    _check_warm_up.cache_clear()  # type: ignore[attr-defined]
+
+
+class Run(Generic[W]):
+    """A run in progress.
+
+    - ``world``, ``readings``, ``actions``: the current state, the checker's state, and the actions
+      so far.
+    - ``findings``: the violations from the last step; empty while all invariants hold.
+    - ``calm``: the result of the recovery phase, once it has run.
+    - ``inherited``: the number of actions copied from the run that this one resumes.
+    - ``observed``: the observations from the last small step.
+
+    The checked initial state is cached, so a second run of the same configuration object is cheap.
+    """
+
+    __slots__ = (
+        "_small_steps",
+        "actions",
+        "calm",
+        "checker",
+        "config",
+        "findings",
+        "inherited",
+        "layer",
+        "observed",
+        "readings",
+        "world",
+    )
+
+    def __init__(self, layer: Model[W], config: Any, checker: Checker[W]) -> None:
+        self.layer = layer
+        self.config = config
+        self.checker = checker
+        rounds = 0
+        try:
+            self.world: W = _initial_state(Same(layer), Same(config))
+        except Exception:
+            # An exception during warm-up is a finding, so repeat the warm-up as recorded steps.
+            rounds = getattr(config, "warm_up", 0)
+            if not rounds:
+                raise
+            self.config = evolve(config, warm_up=0)
+            self.world = layer.start(self.config)
+        self.actions: list[Action] = []
+        self.readings: CheckerState
+        self.findings: tuple[Finding, ...]
+        self.readings, self.findings = _initial_check(Same(checker), Same(self.world))
+        self.calm: CalmResult[W] | None = None
+        self.inherited = 0
+        self._small_steps: list[tuple[Action, W, CheckerState]] = []
+        self.observed: tuple[Observation, ...] = ()
+        while rounds and not self.findings:
+            self.follow(layer.calm(self.world))
+            rounds -= 1
+
+    @classmethod
+    def resume(cls, other: Run[W], at: Run[W] | None = None) -> Run[W]:
+        """Return a new run that continues from ``other``, which is left unchanged.
+
+        With ``at``, it has the actions of ``other``, and the configuration and state of ``at``.
+        """
+        run, at = cls.__new__(cls), at or other
+        run.layer, run.config, run.checker = other.layer, at.config, other.checker
+        run.world, run.readings, run.findings = at.world, at.readings, at.findings
+        run.actions = list(other.actions)
+        run.calm, run.observed, run._small_steps = None, (), []
+        run.inherited = len(run.actions)
+        return run
+
+    def narrow(self, checker: Checker[W]) -> None:
+        """From now on, check only some of the invariants: those of ``checker``."""
+        targets = tuple(each for each in self.readings.unreached if each in checker.invariants)
+        self.checker, self.readings = checker, evolve(self.readings, unreached=targets)
+
+    def skip_targets(self, is_reached: Callable[[Invariant], object]) -> None:
+        """Stop looking for the coverage targets that other runs have reached."""
+        targets = tuple(filterfalse(is_reached, self.readings.unreached))
+        self.readings = evolve(self.readings, unreached=targets)
+
+    def use_checker(self, checker: Checker[W], readings: CheckerState) -> None:
+        """From now on, check with ``checker``, whose state is ``readings``."""
+        self.checker, self.readings = checker, readings
+
+    def reconfigure(self, config: Any, world: W) -> None:
+        """Continue in ``world``, the state to which the same actions lead under ``config``."""
+        self.config, self.world = config, world
+
+    def inherit(self, count: int) -> None:
+        """Count the first ``count`` actions as copied from another run."""
+        self.inherited = min(count, len(self.actions))
+
+    def append(
+        self, action: Action, world: W, readings: CheckerState, observed: tuple[Observation, ...]
+    ) -> None:
+        """Record a step that has been taken and checked elsewhere, with its results."""
+        self.actions.append(action)
+        self.world, self.readings, self.observed = world, readings, observed
+
+    def roll_back(self, world: W, readings: CheckerState, length: int = -1) -> None:
+        """Return to an earlier state. Keep ``length`` actions, by default all but the last."""
+        del self.actions[length:]
+        self.world, self.readings = world, readings
+
+    def prepend(self, actions: Iterable[Action]) -> None:
+        """Restore the actions that led to the first of this run's, and were kept elsewhere."""
+        self.actions[:0] = actions
+
+    def fold(self, length: int, compound: Action) -> None:
+        """Replace the small steps after the first ``length`` actions, if any, by ``compound``."""
+        if len(self.actions) > length:
+            self.actions[length:] = [compound]
+
+    def set_outcome(self, findings: Iterable[Finding], calm: CalmResult[W] | None = None) -> None:
+        """Replace the findings and the result of the recovery phase."""
+        self.findings, self.calm = tuple(findings), calm
+
+    def step(self, action: Action) -> tuple[Finding, ...]:
+        """Take one step. If it is not enabled, raise ``NotEnabled`` and change nothing."""
+        why = self.layer.why_not(self.world, action)
+        rule = self.layer.rule_of(action)
+        if why is not None or rule is None:
+            raise NotEnabled(action, why or "no such action")
+        return self.take(rule, action)
+
+    def take(self, row: Row[W], action: Action) -> tuple[Finding, ...]:
+        """Take a step that is known to be enabled, given its rule (the fast path for drivers).
+
+        Invariants are checked after each small step of a schedule, which stops at the first
+        violation. A step that raises also produces a finding.
+        """
+        self.actions.append(action)
+        begin_step(action)
+        try:
+            if isinstance(row, Rule):
+                self._read(action, row.step(self.world, action))
+            else:
+                steps = self.layer.transitions(self.world, action, is_enabled=True)
+                taken = self._small_steps = []
+                for small, transition in steps:
+                    if self._read(small, transition):
+                        break
+                    taken.append((small, self.world, self.readings))
+        except InvariantRaised:
+            raise
+        except STEP_ERRORS as error:
+            self.findings = (finding_for_error(action, error),)
+        finally:
+            end_step()
+        return self.findings
+
+    def _read(self, action: Action, transition: Transition[W]) -> tuple[Finding, ...]:
+        """Check the invariants on one small step, and advance to its state."""
+        before, previous_ghosts = self.world, self.readings.ghosts
+        record_progress()
+        try:
+            self.readings, self.findings = self.checker.read(
+                self.readings, before, action, transition
+            )
+            self.world, self.observed = transition.world, transition.observed
+            if self.readings.unreached:
+                self.readings = self.checker.reach(
+                    self.readings, self.world, before, previous_ghosts
+                )
+        except STEP_ERRORS as error:
+            raise_invariant_error(error)
+        return self.findings
+
+    def doorsteps(
+        self, world: W, readings: CheckerState
+    ) -> Iterator[tuple[Run[W], tuple[Invariant, ...]]]:
+        """Yield each point at which the last action, a schedule, reached new coverage targets.
+
+        Each item is the run up to that point, and the targets. A target may hold only in the middle
+        of a schedule. ``world`` and ``readings`` are from before that action.
+        """
+        prefix = Run.resume(self)
+        action, taken, before = prefix.actions.pop(), self._small_steps, readings.unreached
+        if not taken or taken[-1][2] is not self.readings:  # the result came from a cache
+            again = Run.resume(prefix)
+            again.world, again.readings = world, readings
+            again.step(action)
+            taken = again._small_steps
+        for small, state, after in taken:
+            prefix.actions.append(small)
+            prefix.world, prefix.readings, unreached = state, after, after.unreached
+            if unreached is not before:
+                yield prefix, tuple(each for each in before if each not in unreached)
+                before = unreached
+
+    def try_step(self, action: Action) -> bool:
+        """Take the step if it is enabled, and return whether it was."""
+        if why_not_enabled(self.layer, self.world, action) is not None:
+            return False
+        row = self.layer.rule_of(action)
+        assert row is not None
+        self.take(row, action)
+        return True
+
+    def follow(self, actions: Iterable[Action]) -> tuple[Finding, ...]:
+        """Take the actions in order, skipping disabled ones, until the first violation."""
+        for action in actions:
+            if self.try_step(action) and self.findings:
+                break
+        return self.findings
+
+    def settle(self, loop: tuple[Action, ...] = ()) -> tuple[Finding, ...]:
+        """Run recovery: stop faults, schedule fairly and check the ``eventually`` invariants.
+
+        If another kind of invariant is violated, the fair steps up to that point are appended to
+        the run, which becomes an ordinary counterexample. ``loop`` is a fair loop to try first.
+        """
+        calm = check_loop_or_calm(self.checker, self.readings, self.world, loop)
+        self.findings = calm.findings
+        if calm.verdict == "violated":
+            self.actions.extend(calm.actions)
+            self.world = calm.world
+        else:
+            self.calm = calm
+        return self.findings
+
+
+def why_not_enabled(layer: Model[Any], world: Any, action: Action) -> str | None:
+    """Return the reason why the action is not enabled, or None if it is.
+
+    A trace file can name members and objects that never existed, and a shrunk run can name a node
+    that it no longer adds.
+    """
+    try:
+        return layer.why_not(world, action)
+    except Exception:
+        if (unknown := describe_unknown_value(layer, world, action)) is None:
+            raise
+        return unknown
+
+
+def describe_unknown_value(layer: Model[Any], world: Any, action: Action) -> str | None:
+    rule = layer.rule_of(action)
+    names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
+    for name, domain in zip(names, () if rule is None else rule.domains(world), strict=False):
+        value = getattr(action, name)
+        if value not in domain:
+            known = ", ".join(repr(each) for each in domain)
+            return f"{name} {value!r} does not exist; choose from: {known}"
+    return None
+
+
+def state_after(layer: Model[Any], world: Any, action: Action) -> Any:
+    """Return the state after the complete action, even if an invariant is violated partway.
+
+    Traces store the digest of this state. A step that raises leaves the state unchanged, and so
+    does a schedule that yields a disabled action.
+    """
+    try:
+        with running_step(action):
+            return layer.step(world, action).world
+    except STEP_ERRORS as error:
+        if isinstance(error, NotEnabled) and error.action is action:
+            raise
+        return world
+
+
+def state_digests(layer: Model[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
+    """Return the digest of the initial state, and of the state after each action."""
+    world, digest = layer.start(config), digester()
+    digests = [digest(world)]
+    for action in actions:
+        world = state_after(layer, world, action)
+        digests.append(digest(world))
+    return tuple(digests)

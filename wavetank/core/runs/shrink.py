@@ -1,0 +1,298 @@
+"""Shrinker: reduces a counterexample until no single action can be removed (1-minimal).
+
+It deletes large chunks and then single actions (delta debugging, Zeller and Hildebrandt 2002), and
+then moves fields towards the first, simplest value of their domains. Actions that a deletion
+disables are skipped, so one deletion can also remove its consequences. The same invariant must be
+violated, though not necessarily in the same way.
+
+A 1-minimal run may still contain a detour: a repeated election needs all of its messages. For a
+canonical run, the shrinker also removes whole members and kinds of action, and tries other orders;
+``normal_form`` does the rest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import islice, product
+from operator import contains
+from random import Random
+from typing import Any, Generic, TypeVar
+
+import attrs
+
+from wavetank.core.runs.attempts import ShrinkAttempts, ShrinkTimeout
+from wavetank.core.runs.normal_form import (
+    canonicalize_names,
+    drop_members,
+    members_in,
+    minimize_config,
+    sort_actions,
+    try_smaller_actions,
+    use_simpler_kinds,
+)
+from wavetank.core.runs.run import Run
+from wavetank.model.interface import Action, Model, Schedule
+from wavetank.model.values import frozen
+
+W = TypeVar("W")
+
+SHUFFLE_ATTEMPTS = 60
+MAX_SHUFFLED_LENGTH = 24
+"""Number of reorderings tried for a run, and the maximum length of a run that is reordered."""
+
+MAX_REWRITTEN_LENGTH = 6
+"""Maximum length of a run for which entirely different actions are tried."""
+
+MAX_SIMPLER_ACTIONS = 24
+"""Maximum number of simpler versions tried for one action."""
+
+
+@frozen
+class ShrinkResult(Generic[W]):
+    """The shortest ``run`` found, and the number of ``runs`` tried.
+
+    ``interrupted`` means that Ctrl-C stopped shrinking early, and ``out_of_time`` that the time
+    limit did.
+    """
+
+    run: Run[W]
+    runs: int
+    interrupted: bool = False
+    out_of_time: bool = False
+
+
+def shrink(
+    run: Run[W],
+    invariant: str | None = None,
+    on_progress: Callable[[int], None] = lambda length: None,
+    enough: Callable[[], bool] = lambda: False,
+    *,
+    canonical: bool = False,
+) -> ShrinkResult[W]:
+    """Shrink the run until removing any single action no longer violates ``invariant``.
+
+    - ``invariant``: the name of the finding to preserve, by default the first. Only that invariant
+      is checked while shrinking.
+    - ``on_progress``: called with the new length whenever the run gets shorter.
+    - ``enough``: stops shrinking once it returns True, as does an interrupt. The best run so far is
+      returned.
+    - ``canonical``: also minimize members, nodes, objects and faults, and normalize names and
+      order. The result may then have a different configuration.
+    """
+    found = [finding.invariant for finding in run.findings]
+    preserved = next((inv for inv in found if inv.name == invariant), found[0])
+    attempts = ShrinkAttempts(run, preserved, on_progress, enough)
+    try:
+        replayed = attempts.breaks(run.actions)
+        if replayed is not None:
+            attempts.keep(replayed)
+            if not attempts.calm:
+                attempts.shortens(
+                    run.actions[-1:]
+                )  # a failing step often fails from the initial state too
+            _repeat_passes(attempts, _delete_chunks, _simplify)
+            if canonical:
+                _repeat_passes(
+                    attempts,
+                    _use_schedules,
+                    _remove_detours,
+                    _merge_actions,
+                    use_simpler_kinds,
+                    canonicalize_names,
+                    sort_actions,
+                    drop_members,
+                    _delete_chunks,
+                    _simplify,
+                )
+                _minimize_config_safely(attempts)
+    except (KeyboardInterrupt, ShrinkTimeout) as end:
+        interrupted = isinstance(end, KeyboardInterrupt)
+        return ShrinkResult(attempts.best, attempts.count, interrupted, out_of_time=not interrupted)
+    return ShrinkResult(attempts.best, attempts.count)
+
+
+def _repeat_passes(
+    attempts: ShrinkAttempts[W], *passes: Callable[[ShrinkAttempts[W]], None]
+) -> None:
+    """Apply the passes in turn until they produce nothing new."""
+    seen: list[list[Action]] = []
+    while attempts.best.actions not in seen:
+        seen.append(attempts.best.actions)
+        for each in passes:
+            each(attempts)
+
+
+def _minimize_config_safely(attempts: ShrinkAttempts[W]) -> None:
+    """Minimize the configuration, rejecting one in which an action becomes unnecessary.
+
+    Such a configuration would show a different counterexample.
+    """
+    original = attempts.best
+    minimize_config(attempts)
+    actions = attempts.best.actions
+    if any(
+        attempts.breaks(actions[:index] + actions[index + 1 :]) for index in range(len(actions))
+    ):
+        attempts.keep(original)
+        minimize_config(attempts, each_needed=True)
+
+
+def _delete_chunks(attempts: ShrinkAttempts[W]) -> None:
+    size = max(len(attempts.best.actions) // 2, 1)
+    while size:
+        position = len(attempts.best.actions)
+        while position > 0:
+            actions = attempts.best.actions
+            position = min(position, len(actions))
+            start = max(position - size, 0)
+            attempts.shortens(actions[:start] + actions[position:])
+            position = start
+        size //= 2
+
+
+def _remove_detours(attempts: ShrinkAttempts[W]) -> None:
+    """Try removing a whole member, a kind of action or repeated actions, and then other orders."""
+    actions = attempts.best.actions
+    labels = {action: {type(action).kind(), *map(str, members_in(action))} for action in actions}
+    for name in ("", *sorted(set[str]().union(*labels.values()))):
+        rest = [action for action in attempts.best.actions if name not in labels[action]]
+        if not attempts.shortens(list(dict.fromkeys(rest))) and name:
+            attempts.shortens(rest)
+    if attempts.calm:
+        return
+    random = Random(0)
+    for _ in range(SHUFFLE_ATTEMPTS):
+        actions = attempts.best.actions
+        if len(set(actions)) == len(actions) or len(actions) > MAX_SHUFFLED_LENGTH:
+            return
+        world = attempts.best.world
+        alternatives = [
+            (*_actions_of_earlier_kinds(attempts.layer, world, a)[:1], a)
+            if _is_fault(attempts, a)
+            else (a,)
+            for a in actions
+        ]
+        subset = [
+            each
+            for each in dict.fromkeys(map(random.choice, alternatives))
+            if random.random() < 0.85
+        ] or actions
+        run = attempts.before(0)
+        while len(run.actions) < len(actions) - 1 and not run.findings:
+            # Prefer actions that were not taken yet, to avoid needless repeats.
+            ordered = sorted(subset, key=lambda a: run.actions.count(a) + 1.5 * random.random())
+            if not any(map(run.try_step, ordered)):
+                break
+        if run.findings and attempts.shortens(run.actions):
+            _delete_chunks(attempts)
+
+
+def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
+    """Replace several actions on the last action's actor with one, such as a watch disconnect."""
+    layer, actions = attempts.layer, attempts.best.actions
+    actor = attrs.astuple(actions[-1])[:1] if actions else ()  # type: ignore[arg-type]
+    if (
+        attempts.calm
+        or len(actions) > MAX_REWRITTEN_LENGTH
+        or not actor
+        or not isinstance(actor[0], str)
+    ):
+        return
+    last, *_ = *_actions_of_earlier_kinds(layer, attempts.best.world, actions[-1]), actions[-1]
+    for start in reversed(range(len(actions))):
+        enabled = layer.enabled(attempts.before(start).world)
+        for candidate in islice(
+            (each for each in enabled if actor[0] in repr(each)), MAX_SIMPLER_ACTIONS
+        ):
+            if start == len(actions) - 1 and try_smaller_actions(
+                attempts, [*actions[:start], candidate]
+            ):
+                return
+            is_longer = start < len(actions) - 2
+            if is_longer and attempts.shortens([*actions[:start], candidate, last]):
+                return
+
+
+def _is_fault(attempts: ShrinkAttempts[W], action: Action) -> bool:
+    row = attempts.layer.rule_of(action)
+    return row is not None and row.fault is not None
+
+
+def _use_schedules(attempts: ShrinkAttempts[W]) -> None:
+    """Replace runs of small steps with a schedule that has no fields, such as Raft replication."""
+    layer = attempts.layer
+    for row in layer.rules:
+        if not isinstance(row, Schedule) or row.domains(attempts.best.world):
+            continue
+        compound, position = row.action(), 0
+        while position < len(actions := attempts.best.actions):
+            run = attempts.before(position)
+            world = run.world
+            if run.try_step(compound) and not run.findings:
+                kinds = {type(small) for small, _ in layer.transitions(world, compound)}
+                end = position
+                while end < len(actions) and type(actions[end]) in kinds:
+                    end += 1
+                if end > position + 1:
+                    attempts.shortens([*actions[:position], compound, *actions[end:]])
+            position += 1
+        _substitute_schedule(attempts, compound)
+
+
+def _substitute_schedule(attempts: ShrinkAttempts[W], compound: Action) -> None:
+    """If the run already uses ``compound``, try it in place of each other kind of action."""
+    for kind in dict.fromkeys(map(type, attempts.best.actions)):
+        actions = attempts.best.actions
+        if compound in actions and kind is not type(compound):
+            run = attempts.breaks([compound if type(each) is kind else each for each in actions])
+            if run is not None and len(run.actions) <= len(actions):
+                attempts.keep(run)
+
+
+def _simplify(attempts: ShrinkAttempts[W]) -> None:
+    """Replace actions with earlier ones from their domains if the invariant is still violated."""
+    position = 0
+    while position < len(actions := attempts.best.actions):
+        for simpler in _simpler_actions(attempts, position):
+            run = attempts.breaks([*actions[:position], simpler, *actions[position + 1 :]])
+            if run is not None and len(run.actions) <= len(actions):
+                attempts.keep(run)
+                break
+        position += 1
+
+
+def _simpler_actions(attempts: ShrinkAttempts[W], position: int) -> list[Action]:
+    """Return simpler versions of an action: of an earlier kind, or with earlier field values."""
+    action = attempts.best.actions[position]
+    rule = attempts.layer.rule_of(action)
+    if rule is None:
+        return []
+    world = attempts.before(position).world
+    found = _actions_of_earlier_kinds(attempts.layer, world, action)
+    for values in product(*rule.domains(world)):
+        candidate: Action = rule.action(*values)
+        if candidate == action or len(found) == MAX_SIMPLER_ACTIONS:
+            break
+        found.append(candidate)
+    return [each for each in found if attempts.layer.why_not(world, each) is None]
+
+
+def _actions_of_earlier_kinds(layer: Model[Any], world: Any, action: Action) -> list[Action]:
+    """Return actions of earlier kinds whose fields this action has (``TimeOut`` for ``Tick``).
+
+    One field name can have different meanings (an etcd ``server`` or an API server), so the value
+    must be in the other kind's domain. The order of the rules defines simplicity: normal operation
+    comes before faults.
+    """
+    values: dict[str, Any] = attrs.asdict(action)  # type: ignore[arg-type]
+    found: list[Action] = []
+    for rule in layer.rules:
+        if rule.action is type(action):
+            break
+        names = [f.name for f in attrs.fields(rule.action)]  # type: ignore[arg-type]
+        if not names or not all(name in values for name in names):
+            continue
+        chosen = [values[name] for name in names]
+        if all(map(contains, rule.domains(world), chosen)):
+            found.append(rule.action(*chosen))
+    return found

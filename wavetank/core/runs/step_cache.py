@@ -1,0 +1,68 @@
+"""Cache of checked steps, since most Hypothesis test cases share a prefix with an earlier one.
+
+States are keyed by identity. A cache hit returns the same state object as before, so a whole prefix
+is found in the cache without hashing any state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from typing import Any, TypeVar
+
+from wavetank.core.runs.run import Run
+from wavetank.model.interface import Action, Row
+
+T = TypeVar("T")
+
+MAX_ENTRIES = 4000
+"""Number of entries above which the cache is cleared. Hypothesis mutates only recent cases."""
+
+
+class StepCache:
+    """The step cache for one checker. Each entry keeps alive the objects whose ids are its key."""
+
+    def __init__(self) -> None:
+        self._known: dict[tuple[Any, ...], tuple[Any, ...]] = {}
+        self.executed = 0
+        """The number of steps that were not in the cache."""
+        self.is_frozen = False
+        """While this is set, no steps are added."""
+
+    def __len__(self) -> int:
+        return len(self._known)
+
+    def derive(self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
+        """Return ``make()``, which must follow from the run's state and ``key``.
+
+        The same objects are returned each time, so that the steps after them are found again.
+        """
+        whole = id(run.world), id(run.readings), None, key
+        known = self._known.get(whole) or ((run.world, run.readings), make())
+        if not self.is_frozen:
+            self._known[whole] = known
+        derived: T = known[1]
+        return derived
+
+    def enabled(self, row: Row[Any], world: Any) -> list[Action]:
+        """Return the rule's enabled actions in this state."""
+        key = id(world), id(row)
+        if key not in self._known:
+            self._known[key] = world, list(row.enabled(world))
+        actions: list[Action] = self._known[key][1]
+        return actions
+
+    def take(self, run: Run[Any], row: Row[Any], action: Action) -> None:
+        """Take a step like :meth:`Run.take`. A step that violates an invariant is never cached."""
+        before = run.world, run.readings
+        key = id(run.world), id(run.readings), action
+        if known := self._known.get(key):
+            run.append(action, known[1], known[2], known[3])
+            return
+        self.executed += 1
+        if not run.take(row, action) and not self.is_frozen:
+            self._known[key] = before, run.world, run.readings, run.observed
+
+    def make_room(self) -> None:
+        """Clear the cache if it is over its limit. Call this between test cases."""
+        if len(self._known) > MAX_ENTRIES:
+            self._known.clear()

@@ -1,0 +1,171 @@
+"""Runs work in forked processes, which inherit all the state built so far and leave none behind."""
+
+from __future__ import annotations
+
+import os
+import pickle
+import select
+import signal
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
+from typing import BinaryIO, Generic, TypeVar
+
+from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.support.platforms import require_posix
+from wavetank.core.support.watchdog import release, stop_watchdog, watch
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+MEMORY_LIMIT_BYTES = 4 << 30
+"""Data limit in bytes for a fork with a time limit, because a mutant may grow a list forever."""
+
+CLEAN_UP_S = 10
+"""Seconds that a cancelled :class:`ForkedCall` has to stop its own children."""
+
+
+@contextmanager
+def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Iterator[Iterator[R]]:
+    """Yield an iterator over the results, in order. Leaving the block kills the workers.
+
+    This process is one of the ``jobs``. It also computes whatever a worker fails to deliver, so an
+    exception is raised here, and the results are the same where ``fork`` is unavailable.
+    """
+    jobs = max(min(jobs, len(items)), 1) if hasattr(os, "fork") else 1
+    pipes: dict[int, BinaryIO] = {}
+
+    def work(job: int) -> Iterator[R]:
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        for pipe in pipes.values():  # so that a worker's write fails once the parent has gone
+            pipe.close()
+        with suppress(Exception):
+            yield from map(function, items[job::jobs])
+
+    def result_of(number: int) -> R:
+        if (pipe := pipes.get(number % jobs)) is not None:
+            with suppress(EOFError, pickle.UnpicklingError):
+                result: R = pickle.load(pipe)
+                if not isinstance(result, Exception):  # the worker could not pickle the result
+                    return result
+        return function(items[number])
+
+    with ExitStack() as stack:
+        with defer_interrupts() as interrupts, suppress(OSError):
+            for job in range(1, jobs):
+                child, reading = _fork(partial(work, job))
+                pipes[job] = stack.enter_context(os.fdopen(reading, "rb"))
+                stack.callback(_stop, child)
+        if interrupts:
+            raise KeyboardInterrupt
+        yield map(result_of, range(len(items)))
+
+
+class ForkedCall(Generic[R]):
+    """A call that runs in a fork, and may start processes there. It ends when this process does."""
+
+    def __init__(self, function: Callable[[], R]) -> None:
+        def work() -> Iterator[R]:
+            os.setpgid(0, 0)  # Ctrl-C reaches only the parent, which then cancels the call
+            signal.signal(signal.SIGTERM, signal.default_int_handler)
+            try:
+                result = function()
+            finally:
+                stop_watchdog()
+            yield result
+
+        self._child, reading = _fork(work)
+        watch(self._child)
+        self._pipe = os.fdopen(reading, "rb")
+
+    def fileno(self) -> int:
+        """Return a descriptor that becomes readable when the call ends."""
+        return self._pipe.fileno()
+
+    def result(self) -> R | None:
+        """Wait for the result. Return None if the call has raised an exception, or has died."""
+        result: R | None = None
+        with suppress(Exception):
+            result = pickle.load(self._pipe)
+        self.close()
+        return None if isinstance(result, Exception) else result
+
+    def close(self) -> None:
+        """Interrupt the call if it still runs, and wait for its end."""
+        if not self._pipe.closed:
+            with self._pipe:
+                os.kill(self._child, signal.SIGTERM)
+                select.select([self._pipe], [], [], CLEAN_UP_S)
+                _stop(self._child)
+                release(self._child)
+
+
+def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:
+    """Run ``work`` in a fork, yield its items, and re-raise its exception.
+
+    Raises ``ChildProcessError`` if the fork dies, which it does after ``seconds`` of CPU time.
+    """
+    require_posix("mutation testing")
+    import resource
+
+    def limited() -> Iterable[T]:
+        if seconds is not None:
+            resource.setrlimit(resource.RLIMIT_CPU, (int(seconds) + 1,) * 2)
+            resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_LIMIT_BYTES, MEMORY_LIMIT_BYTES))
+        return work()
+
+    child, reading = _fork(limited)
+    try:
+        yield from receive_results(reading)
+    finally:
+        _, status = os.waitpid(child, 0)
+    if status:
+        raise ChildProcessError("the process crashed or timed out")
+
+
+def _fork(work: Callable[[], Iterable[object]]) -> tuple[int, int]:
+    """Start a child that sends the items of ``work``. Return its process ID and its pipe."""
+    reading, writing = os.pipe()
+    try:
+        child = os.fork()
+    except OSError:
+        os.close(reading)
+        os.close(writing)
+        raise
+    if not child:
+        try:
+            os.close(reading)
+            send_results(work, writing)
+            os._exit(0)
+        finally:
+            os._exit(1)
+    os.close(writing)
+    return child, reading
+
+
+def _stop(child: int) -> None:
+    with suppress(ProcessLookupError, ChildProcessError):
+        os.kill(child, signal.SIGKILL)
+        os.waitpid(child, 0)
+
+
+def send_results(work: Callable[[], Iterable[object]], descriptor: int) -> None:
+    """Write the items that ``work`` yields, and its exception, for :func:`receive_results`."""
+    with open(descriptor, "wb") as pipe:
+        try:
+            for each in work():
+                pipe.write(pickle.dumps(each))
+                pipe.flush()
+        except Exception as error:
+            pickle.dump(error, pipe)
+
+
+def receive_results(descriptor: int) -> Iterator[T]:
+    """Yield the items that :func:`send_results` wrote, and re-raise an exception."""
+    with open(descriptor, "rb") as pipe:
+        while pipe.peek(1):
+            each = pickle.load(pipe)
+            if isinstance(each, Exception):
+                raise each
+            yield each

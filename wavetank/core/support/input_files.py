@@ -1,0 +1,81 @@
+"""Reads input files as text, within the size limits that the manual states."""
+
+from __future__ import annotations
+
+import codecs
+import os
+from pathlib import Path
+from typing import IO
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_warnings import report_warning
+
+MEBIBYTE = 2**20
+
+MAX_FILE_BYTES = 128 * MEBIBYTE
+"""Maximum size of a manifest, a trace or a history."""
+
+MAX_DUMP_BYTES = 2048 * MEBIBYTE
+"""Maximum size of a cluster dump. One of 150,000 pods has about 1.5 GiB as JSON."""
+
+_BYTE_ORDER_MARKS = (
+    (codecs.BOM_UTF32_LE, "utf-32"),  # before UTF-16, whose mark is its prefix
+    (codecs.BOM_UTF32_BE, "utf-32"),
+    (codecs.BOM_UTF16_LE, "utf-16"),
+    (codecs.BOM_UTF16_BE, "utf-16"),
+)
+
+
+def read_text(path: Path, limit: int = MAX_FILE_BYTES, *, lenient: bool = False) -> str:
+    """Return a file's text, as :func:`decode_text` does. Raises ``BadInput``."""
+    return decode_text(read_bytes(path, limit), str(path), lenient=lenient)
+
+
+def read_bytes(path: Path, limit: int = MAX_FILE_BYTES) -> bytes:
+    """Return a file's content. Raises ``BadInput`` if it is unreadable or exceeds ``limit``."""
+    try:
+        with path.open("rb") as file:
+            size = os.fstat(file.fileno()).st_size
+            if size > limit:
+                raise too_large(str(path), limit)
+            return file.read() if size else read_stream(file, str(path), limit)
+    except OSError as error:
+        raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
+
+
+def read_stream(stream: IO[bytes], name: str, limit: int = MAX_FILE_BYTES) -> bytes:
+    """Read a stream of unknown length. Raises ``BadInput`` as soon as it exceeds ``limit``."""
+    content = bytearray()
+    while chunk := stream.read(MEBIBYTE):
+        content += chunk
+        if len(content) > limit:
+            raise too_large(name, limit)
+    return bytes(content)
+
+
+def too_large(name: str, limit: int) -> BadInput:
+    """Return the error for an input of more than ``limit`` bytes."""
+    return BadInput(f"{name}: larger than the limit of {limit // MEBIBYTE:,} MiB; split the input")
+
+
+def decode_text(content: bytes, name: str, *, lenient: bool = False) -> str:
+    """Decode UTF-8, or UTF-16 or UTF-32 with a byte order mark. Every line ends in a line feed.
+
+    Invalid bytes raise ``BadInput``. With ``lenient`` they become U+FFFD, as in kubectl, and cause
+    a warning.
+    """
+    encoding = next((e for mark, e in _BYTE_ORDER_MARKS if content.startswith(mark)), "utf-8")
+    if encoding == "utf-8" and b"\0" in content[:4]:
+        raise BadInput(f"{name}: not UTF-8 text, and it has no byte order mark; save it as UTF-8")
+    try:
+        text = content.decode(encoding)
+    except UnicodeDecodeError as error:
+        line = content[: error.start].decode(encoding, "replace").count("\n") + 1
+        problem = f"{name}: line {line}: not {encoding.upper()} text; save it as UTF-8"
+        if not lenient or b"\0" in content:
+            raise BadInput(problem) from None
+        report_warning(f"{problem}. kubectl replaces such characters by U+FFFD")
+        text = content.decode(encoding, "replace")
+    if "\r" in text:
+        text = text.replace("\r\n", "\n").replace("\r", "\n")
+    return text.removeprefix("\ufeff")

@@ -1,0 +1,251 @@
+"""Strict conversion between model values and JSON data.
+
+attrs instances and ``FrozenMap`` become objects, tuples become arrays and enums their values. An
+API object is written as in a manifest. A field that may hold one of several classes stores the
+class name under ``kind``. Nothing in a file is executed: classes come only from the model's
+annotations.
+"""
+
+from __future__ import annotations
+
+import re
+import types
+import typing
+import unicodedata
+from enum import Enum
+from functools import cache
+from typing import Any
+
+import attrs
+
+from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.model.annotated import without_sort
+from wavetank.model.api.codec import Undecodable, filled
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.objects import decode_object, encode_object, row_of
+from wavetank.model.api.rows import ROWS
+from wavetank.model.api.schema import openapi
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.stored_names import stored_name
+
+_API_CLASSES = frozenset(row.cls for row in ROWS)
+_SURROGATE = re.compile(r"[\ud800-\udfff]")
+
+
+def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
+    """Return ``value`` as JSON data. With ``terse``, fields that have their default are omitted.
+
+    ``hint`` is the value's annotation. If it is a union of classes, the object records its class.
+    """
+    if _is_api_class(type(value)):
+        return encode_object(value, terse=terse)
+    if attrs.has(type(value)):
+        hints = _type_hints(value.__class__)
+        data = {
+            f.name: to_json_data(getattr(value, f.name), terse=terse, hint=hints[f.name])
+            for f in attrs.fields(type(value))
+            if f.init and not (terse and getattr(value, f.name) == _field_default(f))
+        }
+        return {"kind": stored_name(type(value)), **data} if len(_union_classes(hint)) > 1 else data
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, FrozenMap):
+        inner = (typing.get_args(hint) or (None, None))[-1]
+        return {
+            str(key): to_json_data(item, terse=terse, hint=inner) for key, item in value.items()
+        }
+    if isinstance(value, tuple):
+        inner = (_tuple_args(hint) or (None,))[0]
+        return [to_json_data(item, terse=terse, hint=inner) for item in value]
+    return value
+
+
+def _field_default(field: attrs.Attribute[Any]) -> Any:
+    """Return a field's default, or an object that equals nothing if it has none."""
+    if field.default is attrs.NOTHING:
+        return object()
+    factory = getattr(field.default, "factory", None)
+    return field.default if factory is None else factory()
+
+
+def _tuple_args(hint: Any) -> tuple[Any, ...]:
+    """Return the arguments of a ``tuple[...]`` annotation, which may be optional."""
+    if typing.get_origin(hint) is tuple:
+        return typing.get_args(hint)
+    alternatives = typing.get_args(hint) if _is_union(hint) else ()
+    return next((typing.get_args(a) for a in alternatives if typing.get_origin(a) is tuple), ())
+
+
+def _is_union(hint: Any) -> bool:
+    return typing.get_origin(hint) in (typing.Union, types.UnionType)
+
+
+@cache
+def _type_hints(kind: Any) -> dict[str, Any]:
+    return typing.get_type_hints(kind)
+
+
+def _union_classes(hint: Any) -> list[Any]:
+    """Return the attrs classes among the members of a union."""
+    if _is_union(hint):
+        return [each for each in typing.get_args(hint) if attrs.has(each)]
+    return []
+
+
+def from_json_data(kind: Any, data: Any, where: str, path: str) -> Any:
+    """Build a value of the class or annotation ``kind`` from JSON ``data``.
+
+    ``where`` and ``path`` are the file and the JSON path, for error messages.
+    """
+    kind = without_sort(kind)
+    origin = typing.get_origin(kind)
+    if _is_api_class(kind):
+        return _build_api_object(kind, data, where, path)
+    if _is_union(kind):
+        return _build_union(kind, data, where, path)
+    if attrs.has(kind):
+        return _build_object(kind, data, where, path)
+    if origin is tuple:
+        if not isinstance(data, list):
+            raise BadInput(f"{where}: {path}: expected a list, found {short_repr(data)}")
+        inner = typing.get_args(kind)
+        if len(inner) == 2 and inner[1] is Ellipsis:
+            inner = (inner[0],) * len(data)
+        if len(inner) != len(data):
+            raise BadInput(f"{where}: {path}: expected {len(inner)} values, found {len(data)}")
+        return tuple(
+            from_json_data(each, item, where, f"{path}[{i}]")
+            for i, (each, item) in enumerate(zip(inner, data, strict=True))
+        )
+    if origin is FrozenMap:
+        if not isinstance(data, dict):
+            raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
+        key_kind, value_kind = typing.get_args(kind)
+        return FrozenMap(
+            {
+                _build_key(key_kind, key, where, path): from_json_data(
+                    value_kind, item, where, f"{path}.{key}"
+                )
+                for key, item in data.items()
+            }
+        )
+    return _build_scalar(kind, data, where, path)
+
+
+def _is_api_class(kind: Any) -> bool:
+    """Return whether ``kind`` is a class of top-level API objects, which use the wire format."""
+    return kind is KubeObject or kind is CustomResource or kind in _API_CLASSES
+
+
+def _build_api_object(kind: Any, data: Any, where: str, path: str) -> Any:
+    """Build an API object with its defaults. ``kind`` is its class, or ``KubeObject`` for any."""
+    try:
+        row = row_of(data, undefined=True)
+        struct = openapi.struct_of(data["apiVersion"], row.kind)
+        wrong = None if struct is None else next(openapi.check(data, struct, strict=False), None)
+        if wrong is not None:
+            raise BadInput(f"{where}: {path}.{wrong.field}: {wrong.message}")
+        obj = filled(decode_object(data, row=row))
+    except Undecodable as error:
+        raise BadInput(f"{where}: {f'{path}.{error.path}'.rstrip('.')}: {error.message}") from None
+    if kind is not KubeObject and not isinstance(obj, kind):
+        raise BadInput(f"{where}: {path}.kind: expected {kind.__name__}, found {obj.kind!r}")
+    return obj
+
+
+def _build_key(kind: Any, key: str, where: str, path: str) -> Any:
+    if without_sort(kind) is not int:
+        return key
+    if not key.lstrip("-").isdecimal():
+        raise BadInput(f"{where}: {path}: expected whole numbers as keys, found {short_repr(key)}")
+    return int(key)
+
+
+def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
+    if isinstance(kind, type) and issubclass(kind, Enum):
+        for member in kind:
+            if member.value == data:
+                return member
+        values = ", ".join(repr(member.value) for member in kind)
+        raise BadInput(f"{where}: {path}: expected one of {values}, found {short_repr(data)}")
+    if kind is Any:
+        return data
+    if kind is bool or isinstance(data, bool):
+        matches = kind is bool and isinstance(data, bool)
+    else:
+        matches = isinstance(data, kind)
+    if not matches:
+        names = {int: "a whole number", str: "a string", bool: "true or false"}
+        raise BadInput(
+            f"{where}: {path}: expected {names.get(kind, kind)}, found {short_repr(data)}"
+        )
+    if isinstance(data, str) and (found := _SURROGATE.search(data)):
+        raise BadInput(f"{where}: {path}: expected text, found the character {found[0]!r}")
+    return data
+
+
+def escape_text(text: str) -> str:
+    """Return the text with escapes for the characters that :func:`check_text` rejects."""
+    if text.isprintable():
+        return text
+    return "".join(repr(each)[1:-1] if _is_unsafe(each) else each for each in text)
+
+
+def _is_unsafe(letter: str) -> bool:
+    return unicodedata.category(letter) in ("Cc", "Cs") and letter not in "\n\t"
+
+
+def check_text(text: str, where: str, path: str) -> None:
+    """Reject text that is unsafe to print: control characters and lone surrogates."""
+    for letter in text:
+        if _is_unsafe(letter):
+            raise BadInput(f"{where}: {path}: expected text, found the character {letter!r}")
+
+
+def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
+    alternatives = typing.get_args(kind)
+    if data is None and type(None) in alternatives:
+        return None
+    classes = _union_classes(kind)
+    if len(classes) > 1 and isinstance(data, dict):
+        names = {stored_name(each): each for each in classes}
+        name = data.get("kind")
+        if name not in names:
+            found = "the field is missing" if name is None else f"unknown {name!r}"
+            close = did_you_mean(name, names) if isinstance(name, str) else ""
+            raise BadInput(
+                f"{where}: {path}.kind: {found}{close}; expected one of {', '.join(names)}"
+            )
+        rest = {key: value for key, value in data.items() if key != "kind"}
+        return from_json_data(names[name], rest, where, path)
+    first: BadInput | None = None
+    for each in alternatives:
+        if each is type(None):
+            continue
+        try:
+            return from_json_data(each, data, where, path)
+        except BadInput as error:
+            first = first or error
+    assert first is not None
+    raise first
+
+
+def _build_object(kind: Any, data: Any, where: str, path: str) -> Any:
+    if not isinstance(data, dict):
+        raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
+    fields = {f.name: f for f in attrs.fields(kind) if f.init}
+    for name in data:
+        if name not in fields:
+            raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, fields)}")
+    hints = _type_hints(kind)
+    values = {}
+    for name, attribute in fields.items():
+        if name in data:
+            values[name] = from_json_data(hints[name], data[name], where, f"{path}.{name}")
+        elif attribute.default is attrs.NOTHING:
+            raise BadInput(f"{where}: {path}.{name}: the field is missing")
+    try:
+        return kind(**values)
+    except ValueError as error:
+        raise BadInput(f"{where}: {path}: {error}") from None

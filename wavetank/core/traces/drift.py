@@ -1,0 +1,65 @@
+"""Drift detection: compares the states of a replay with the digests saved in its trace.
+
+Only the digests of format 1 contain module paths: ``module:function`` for each suspended program,
+as it was named when the trace was saved. A state therefore matches a format 1 digest if it does so
+under any names that its programs may have had.
+"""
+
+from __future__ import annotations
+
+from itertools import product
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.extensions import module_name_for
+from wavetank.core.support.deprecation import former_names
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import needed_extensions
+from wavetank.model.digest import digester
+
+
+class DriftDetector:
+    """Compares states with the digests of one trace."""
+
+    def __init__(self, trace: Trace) -> None:
+        self._trace = trace
+        self._saved_names: dict[str, str] = {}
+        self._digest = digester(self._saved_name) if trace.version == 1 else digester()
+
+    def differs(self, step: int, state: Any) -> bool:
+        """Return whether ``state`` differs from the saved state after ``step`` (0: the start).
+
+        Returns False for a trace without digests.
+        """
+        if not self._trace.digests or self._digest(state) == self._trace.digests[step]:
+            return False
+        return self._trace.version != 1 or not self._find_saved_names(step, state)
+
+    def _saved_name(self, program: str) -> str:
+        return self._saved_names.get(program, program)
+
+    def _find_saved_names(self, step: int, state: Any) -> bool:
+        """Look for former program names under which the state matches, and keep them if found."""
+        candidates: dict[str, list[str]] = {}
+
+        def collect(program: str) -> str:
+            candidates[program] = self._possible_names(program)
+            return program
+
+        digester(collect)(state)
+        for choice in product(*candidates.values()):
+            names = dict(zip(candidates, choice, strict=True))
+            if digester(names.__getitem__)(state) == self._trace.digests[step]:
+                self._saved_names |= names
+                self._digest = digester(self._saved_name)
+                return True
+        return False
+
+    def _possible_names(self, program: str) -> list[str]:
+        """Return the present name of a program and the names that it may have had."""
+        module, _, function = program.partition(":")
+        if module.startswith("wavetank."):
+            return [program, *former_names(program)]
+        files = [name for name, _ in needed_extensions(self._trace.made_by)]
+        modules = [module_name_for(Path(name)) if name.endswith(".py") else name for name in files]
+        return [f"{each}:{function}" for each in dict.fromkeys((module, *modules, "__main__"))]

@@ -1,0 +1,222 @@
+"""API objects in the shape of release 07ac9cd9, whose fields were flatter than those of Kubernetes.
+
+One table converts the old fields, for the objects in old traces and for old constructor calls.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from types import NoneType, UnionType
+from typing import Any, Union, get_args, get_origin, get_type_hints
+
+import attrs
+from attrs import evolve, frozen
+
+from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.core.traces.codec import from_json_data
+from wavetank.model.annotated import without_sort
+from wavetank.model.api.affinity import (
+    Affinity,
+    NodeAffinity,
+    NodeSelector,
+    PodAffinity,
+    PodAffinityTerm,
+)
+from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.meta import ObjectMeta, with_condition
+from wavetank.model.api.namespace import Namespace, NamespaceStatus
+from wavetank.model.api.node import NodeStatus
+from wavetank.model.api.pod import Container, PodStatus, PodTemplate, Probe, ResourceRequirements
+from wavetank.model.api.policy import PodDisruptionBudgetSpec
+from wavetank.model.api.rows import KINDS
+from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm
+from wavetank.model.api.service import Endpoint, EndpointConditions, ObjectReference
+from wavetank.model.api.workloads import DeploymentStatus, DeploymentStrategy, RollingUpdate
+from wavetank.model.frozen_map import FrozenMap
+
+Fields = dict[str, Any]
+
+
+@frozen
+class OldShape:
+    """The fields that a class had in 07ac9cd9.
+
+    - ``order``: all its fields then, separated by spaces.
+    - ``removed``: the annotations of those that it no longer has.
+    - ``replacement``: the present fields that hold their values.
+    - ``convert(old, new)``: given the values of removed fields, updates those of present fields.
+    """
+
+    order: str
+    removed: Mapping[str, Any]
+    replacement: str
+    convert: Callable[[Fields, Fields], None]
+
+    def converted(self, values: Fields) -> Fields:
+        """Return the constructor arguments for a mix of old and present fields."""
+        new = {name: value for name, value in values.items() if name not in self.removed}
+        if old := {name: value for name, value in values.items() if name in self.removed}:
+            self.convert(old, new)
+        return new
+
+
+def _nested(name: str, default: Any) -> Callable[[Fields, Fields], None]:
+    """Return a conversion that moves the old fields into the object in the field ``name``."""
+
+    def convert(old: Fields, new: Fields) -> None:
+        new[name] = evolve(new.get(name) or default, **old)
+
+    return convert
+
+
+def _condition(field: str, name: str) -> Callable[[Fields, Fields], None]:
+    """Return a conversion that makes the old ``field`` the status of the condition ``name``."""
+
+    def convert(old: Fields, new: Fields) -> None:
+        new["conditions"] = with_condition(new.get("conditions", ()), name, old[field], None)
+
+    return convert
+
+
+def _convert_affinity(old: Fields, new: Fields) -> None:
+    if "node" in old:
+        terms = old["node"]
+        new["node_affinity"] = None if terms is None else NodeAffinity(NodeSelector(terms))
+    for name in old.keys() & {"pod", "pod_anti"}:
+        new[f"{name}_affinity"] = PodAffinity(old[name]) if old[name] else None
+
+
+def _convert_pod_status(old: Fields, new: Fields) -> None:
+    before = PodStatus(conditions=new.get("conditions", ()))
+    ready, since = old.get("ready", before.ready), old.get("ready_since", before.ready_since)
+    if (ready, since) != (before.ready, before.ready_since):
+        others = tuple(each for each in before.conditions if each.type != "Ready")
+        new["conditions"] = with_condition(others, "Ready", str(bool(ready)), since)
+    if "restart_count" in old and (old["restart_count"] or new.get("container_statuses")):
+        statuses = new.get("container_statuses") or (ContainerStatus("main"),)
+        count = old["restart_count"]
+        new["container_statuses"] = tuple(evolve(each, restart_count=count) for each in statuses)
+
+
+def _convert_endpoint(old: Fields, new: Fields) -> None:
+    if "address" in old:
+        new["addresses"] = (old["address"],)
+    flags = {name: old[name] for name in old.keys() & {"ready", "serving", "terminating"}}
+    new["conditions"] = evolve(new.get("conditions", EndpointConditions()), **flags)
+    pod = {to: old[name] for name, to in (("pod", "name"), ("pod_uid", "uid")) if old.get(name)}
+    if pod:
+        new["target_ref"] = evolve(new.get("target_ref") or ObjectReference("Pod"), **pod)
+
+
+_AMOUNTS, _TEXTS, _TERMS = FrozenMap[str, int], FrozenMap[str, str], tuple[PodAffinityTerm, ...]
+
+OLD_SHAPES: dict[type[Any], OldShape] = {
+    Affinity: OldShape(
+        "node pod pod_anti",
+        {"node": tuple[NodeSelectorTerm, ...] | None, "pod": _TERMS, "pod_anti": _TERMS},
+        "node_affinity, pod_affinity and pod_anti_affinity",
+        _convert_affinity,
+    ),
+    Container: OldShape(
+        "name image requests limits ports readiness_probe liveness_probe",
+        {"requests": _AMOUNTS, "limits": _AMOUNTS},
+        "resources",
+        _nested("resources", ResourceRequirements()),
+    ),
+    DeploymentStatus: OldShape(
+        "replicas updated_replicas ready_replicas available_replicas unavailable_replicas "
+        "observed_generation collision_count progressing",
+        {"progressing": str},
+        "conditions",
+        _condition("progressing", "Progressing"),
+    ),
+    DeploymentStrategy: OldShape(
+        "type max_surge max_unavailable",
+        {"max_surge": int | str, "max_unavailable": int | str},
+        "rolling_update",
+        _nested("rolling_update", RollingUpdate()),
+    ),
+    Endpoint: OldShape(
+        "address pod pod_uid node_name ready serving terminating",
+        dict.fromkeys(("address", "pod", "pod_uid"), str)
+        | dict.fromkeys(("ready", "serving", "terminating"), bool),
+        "addresses, target_ref and conditions",
+        _convert_endpoint,
+    ),
+    Namespace: OldShape(
+        "metadata phase", {"phase": str}, "status", _nested("status", NamespaceStatus())
+    ),
+    NodeStatus: OldShape(
+        "allocatable ready", {"ready": str}, "conditions", _condition("ready", "Ready")
+    ),
+    PodStatus: OldShape(
+        "phase ready ready_since pod_ip start_time restart_count reason nominated_node_name",
+        {"ready": bool, "ready_since": int | None, "restart_count": int},
+        "conditions and container_statuses",
+        _convert_pod_status,
+    ),
+    PodTemplate: OldShape(
+        "labels spec annotations",
+        {"labels": _TEXTS, "annotations": _TEXTS},
+        "metadata",
+        _nested("metadata", ObjectMeta(namespace="")),
+    ),
+}
+
+OLD_DEFAULTS: dict[type[Any], Fields] = {
+    NodeStatus: {"ready": "True"},
+    PodDisruptionBudgetSpec: {"selector": LabelSelector()},
+    Probe: {"rest": FrozenMap({"tcpSocket": FrozenMap({"port": 8080})})},
+}
+"""Values that keep the old meaning of omitted fields. A probe had no handler and now needs one."""
+
+
+def decode_old_object(data: Any, where: str, path: str) -> Any:
+    """Return the API object that a trace of 07ac9cd9 holds as JSON. Only nodes have no ``kind``."""
+    if not isinstance(data, dict):
+        raise BadInput(f"{where}: {path}: expected an object, found {short_repr(data)}")
+    kind = data.get("kind", "Node")
+    classes = {name: row.cls for name, row in KINDS.items()} | {"CustomResource": CustomResource}
+    if not isinstance(kind, str) or kind not in classes:
+        raise BadInput(
+            f"{where}: {path}.kind: expected a kind like 'Pod', found {short_repr(kind)}"
+        )
+    fields = {name: value for name, value in data.items() if name != "kind"}
+    if kind == "Node":
+        fields.setdefault("status", {})
+    if kind == "CustomResource":
+        parts = {name: fields.pop(name, {}) for name in ("spec", "status")}
+        maps = {
+            n: from_json_data(FrozenMap[str, Any], v, where, f"{path}.{n}")
+            for n, v in parts.items()
+        }
+        return evolve(_decode(CustomResource, fields, where, path), **maps)
+    return _decode(classes[kind], fields, where, path)
+
+
+def _decode(hint: Any, data: Any, where: str, path: str) -> Any:
+    """Build a value like :func:`from_json_data`, but from Python field names and with the old
+    shapes.
+    """
+    hint = without_sort(hint)
+    origin, arguments = get_origin(hint), get_args(hint)
+    if origin in (Union, UnionType) and isinstance(data, dict | list):
+        return _decode(next(each for each in arguments if each is not NoneType), data, where, path)
+    if origin is tuple and isinstance(data, list):
+        items = enumerate(data)
+        return tuple(_decode(arguments[0], item, where, f"{path}[{i}]") for i, item in items)
+    if not attrs.has(hint) or not isinstance(data, dict):
+        return from_json_data(hint, data, where, path)
+    shape, annotations = OLD_SHAPES.get(hint), get_type_hints(hint)
+    known = {f.name: annotations[f.name] for f in attrs.fields(hint)}
+    known |= shape.removed if shape else {}
+    values = dict(OLD_DEFAULTS.get(hint, {}))
+    for name, value in data.items():
+        if name not in known:
+            raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, known)}")
+        values[name] = _decode(known[name], value, where, f"{path}.{name}")
+    for field in attrs.fields(hint):
+        if field.default is attrs.NOTHING and field.name not in values:
+            raise BadInput(f"{where}: {path}.{field.name}: the field is missing")
+    return hint(**(shape.converted(values) if shape else values))

@@ -1,0 +1,60 @@
+"""The machine classes that have been imported, for replaying the traces that they saved.
+
+A trace names its machine, but never causes an import. The class must have been loaded by pytest or
+by ``--with``.
+"""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.traces.trace import MachineRecord
+from wavetank.invariants.invariant import Invariant, Kind
+
+_machines: dict[tuple[str, str], type[Any]] = {}
+
+
+def machine_check(name: str, description: str = "") -> Invariant:
+    """Return a stand-in for a machine's own invariant or rule, which only the machine can check."""
+
+    def check(_: object) -> tuple[()]:
+        return ()
+
+    check.__module__ = ""  # the module sets the level, and this invariant is not built in
+    return Invariant(name, "", Kind.ALWAYS, "", check, description)
+
+
+def source_file(machine: type[Any]) -> str:
+    """Return the file that defines a class, relative to the working folder if it is below it."""
+    name = getattr(sys.modules.get(machine.__module__), "__file__", None)
+    if name is None:
+        return ""
+    path = Path(name).resolve()
+    return (path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path).as_posix()
+
+
+def register_machine(machine: type[Any]) -> None:
+    """Make a machine class available to replay its traces."""
+    if not machine.__module__.startswith("wavetank.stateful."):
+        _machines[machine.__module__, machine.__qualname__] = machine
+
+
+def find_machine(record: MachineRecord) -> Any:
+    """Return the loaded class that a record names, or None.
+
+    Of several classes with its name, the one whose path ends most like the recorded one is taken. A
+    class in a file of another name is used only if the recorded file no longer exists.
+    """
+    wanted = Path(record.file).parts[::-1]
+
+    def likeness(machine: type[Any]) -> int:
+        pairs = zip(wanted, Path(source_file(machine)).parts[::-1], strict=False)
+        return next((n for n, (a, b) in enumerate(pairs) if a != b), len(wanted))
+
+    named = [machine for (_, name), machine in _machines.items() if name == record.name]
+    best = max(reversed(named), key=likeness, default=None)
+    if best is None or likeness(best) or (len(named) == 1 and not Path(record.file).is_file()):
+        return best
+    return None

@@ -1,0 +1,82 @@
+"""Builds the trace of a run that has violated an invariant."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from platform import python_version
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.defects.bank import is_user_defect
+from wavetank.core.defects.defect import Defect
+from wavetank.core.extensions import Extension, extensions_needed_by, loaded_extensions
+from wavetank.core.runs.run import Run, state_digests
+from wavetank.core.traces.objects_read import recording_reads
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import cluster_config
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Invariant, Level
+from wavetank.version import __version__
+
+
+def describe_provenance(extensions: Sequence[Extension] = ()) -> dict[str, str]:
+    """Return a trace's ``made_by``: the versions in use and the extensions that it needs.
+
+    Extensions are listed in order, by the names that the user gave and by digests of their content.
+    """
+    versions = {"wavetank": __version__, "python": python_version()}
+    if not extensions:
+        return versions
+    given = ", ".join(extension.given for extension in extensions)
+    contents = ", ".join(extension.content for extension in extensions)
+    return {**versions, "extensions": given, "extension_contents": contents}
+
+
+def build_trace(
+    run: Run[Any], defect: Defect | None, driver: str, seed: int | None, *, digested: bool = True
+) -> Trace:
+    """Return the trace of a run that has findings. The defect must be injected during the call.
+
+    ``digested``: also compute the state digests, which runs all actions once more. The trace of an
+    unexcused anomaly names that anomaly, or a replay would excuse it.
+    """
+    finding = run.findings[0]
+    verdict = "violated" if run.calm is None else run.calm.verdict
+    anomaly = finding.invariant.anomaly if finding.invariant.level is Level.ANOMALY else None
+    needed = extensions_needed_by(run.layer.name, finding.invariant, run.actions)
+    trace = Trace(
+        model=run.layer.name,
+        config=run.config,
+        actions=tuple(run.actions),
+        invariant=finding.invariant.name,
+        evidence=finding.evidence,
+        defect=anomaly if defect is None else defect.id,
+        verdict=verdict,
+        driver=driver,
+        seed=seed,
+        made_by=describe_provenance(
+            loaded_extensions() if defect and is_user_defect(defect) else needed
+        ),
+    )
+    if run.layer.name.startswith("served"):  # only external clients send Secret values
+        from wavetank.core.traces.secrets import redact_trace
+
+        trace = redact_trace(trace)
+    if not digested:
+        return trace
+    digests = state_digests(run.layer, trace.config, trace.actions)
+    return evolve(trace, digests=digests, objects_read=_objects_read(run, finding.invariant))
+
+
+def _objects_read(run: Run[Any], invariant: Invariant) -> tuple[str, ...]:
+    """Repeat a run with a user's invariant alone, and return the objects that it read last."""
+    check = invariant.check
+    if check.__module__.startswith("wavetank.") or cluster_config(run.config) is None:
+        return ()
+    plane = getattr(run.world, "plane", run.world)
+    with recording_reads(plane, getattr(check, "__name__", invariant.name)) as names:
+        again = Run(run.layer, run.config, Checker.of(run.layer, (invariant,)))
+        if not again.findings and not again.follow(run.actions) and run.calm is not None:
+            again.settle()
+    return tuple(names)

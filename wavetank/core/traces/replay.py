@@ -1,0 +1,352 @@
+"""Replays a trace and reports whether it still reproduces.
+
+There are four outcomes: the same invariant is violated, another one is, all hold, or the model has
+changed so that a step is no longer enabled. The first step whose state differs from the saved
+digest is also reported.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import attrs
+
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.defects.defect import Anomaly, Defect
+from wavetank.core.extensions import has_invariant, invariant_named, invariants_for
+from wavetank.core.models import layer_named
+from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
+from wavetank.core.runs.fair_loops import check_loop_or_calm
+from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.run import Run, check_initial_state, state_after, why_not_enabled
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.runs.step_failures import (
+    HANG_TIMEOUT,
+    KNOWN_HANG_TIMEOUT,
+    NO_STEP_HANGS,
+    STEP_ERRORS,
+    finding_for_error,
+    hang_watchdog,
+    record_progress,
+    running_step,
+)
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.controllers import only_needed_controllers
+from wavetank.core.traces.drift import DriftDetector
+from wavetank.core.traces.machines import find_machine, machine_check
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import needs_users_code
+from wavetank.invariants.applicability import applicable_to
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import Invariant, Kind, Level
+from wavetank.model.interface import Action, Model, Observation, Transition
+from wavetank.model.values import frozen
+
+
+@frozen
+class ReplayResult:
+    """The result of a replay.
+
+    - ``outcome``: ``same`` (the trace's invariant is violated), ``other`` (another one is),
+      ``holds`` or ``not_enabled``.
+    - ``step``: the step at which that was seen, counted from 1.
+    - ``why``: a description of the outcome.
+    - ``findings``: the violations.
+    - ``drifted``: the first step whose digest differs (0 for the initial state), or None.
+    - ``is_partial``: whether it holds although some of the trace's disturbances had no effect.
+    """
+
+    outcome: str
+    step: int
+    why: str
+    findings: tuple[Finding, ...] = ()
+    drifted: int | None = None
+    is_partial: bool = False
+
+
+@frozen
+class ReplayStep:
+    """One step of a replay: the action, the state before it and its result.
+
+    ``small``: the small steps of a compound action, up to the first violation; one for a simple
+    action.
+    """
+
+    number: int
+    action: Action
+    before: Any
+    transition: Transition[Any]
+    findings: tuple[Finding, ...]
+    small: tuple[tuple[Action, Transition[Any]], ...] = ()
+
+
+def defect_of(trace: Trace) -> Defect | None:
+    """Return the defect that the trace was found with, or None."""
+    return None if trace.defect is None else defect_named(trace.defect)
+
+
+def _invariants_to_check(trace: Trace, layer: Model[Any], *, only: bool) -> tuple[Invariant, ...]:
+    if only and trace.invariant in refinement_names(layer):
+        return (refinement_invariant(trace.invariant),)
+    is_own_check = trace.machine is not None and trace.machine.is_own_check
+    known = () if is_own_check else invariants_for(layer, trace.defect or "")
+    if only:
+        return tuple(inv for inv in known if inv.name == trace.invariant)
+    return applicable_to(known, trace.config)
+
+
+def replay(trace: Trace) -> ReplayResult:
+    """Replay a trace with its defect injected, and check whether its invariant is still violated.
+
+    If that invariant holds, the trace is replayed with all invariants. The recovery then lasts
+    until all of them are satisfied, and by then the trace's own may be unsatisfied again.
+
+    A trace of a Hypothesis machine is replayed on that class, with its present manifests, if the
+    class is loaded. Raises ``BadInput`` if the class is needed and is not loaded.
+    """
+    with (
+        only_needed_controllers(trace),
+        put_back(defect_of(trace)),
+        hang_watchdog(_watchdog_interval(trace)),
+    ):
+        if (machine := machine_of(trace)) is not None:
+            result: ReplayResult = machine.replay_trace(trace)
+            return result
+        own = _replay(trace, only=True)
+        if own.outcome == "holds":
+            others = _replay(trace, only=False)
+            return others if others.findings else own
+        return own
+
+
+def machine_of(trace: Trace) -> Any:
+    """Return the machine class on which to replay a trace, or None to replay only its actions."""
+    record = trace.machine
+    machine = None if record is None else find_machine(record)
+    if machine is None and record is not None and record.is_own_check:
+        raise BadInput(
+            f"the trace needs the class {record.name}, which {record.file or 'the loaded code'} "
+            "does not define at its top level; restore the class, or delete the trace"
+        )
+    return machine
+
+
+def _watchdog_interval(trace: Trace) -> float:
+    """Return the watchdog's interval in seconds, shorter for a trace that is known to hang."""
+    return KNOWN_HANG_TIMEOUT if trace.invariant == NO_STEP_HANGS.name else HANG_TIMEOUT
+
+
+def replay_clean(trace: Trace) -> ReplayResult | None:
+    """Replay a trace without its defect; it should hold. Returns None if it has no defect.
+
+    Steps that are not enabled are skipped, because the clean model may never have sent a message.
+    """
+    defect = defect_of(trace)
+    if defect is None or isinstance(defect, Anomaly):
+        return None
+    if trace.machine is not None and trace.machine.is_own_check:
+        result: ReplayResult = machine_of(trace).replay_trace(trace)
+        if result.findings:
+            return ReplayResult("other", result.step, f"it is violated as well: {result.why}")
+        return ReplayResult("holds", result.step, "the invariant holds")
+    layer = layer_named(trace.layer)
+    run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, layer, only=True))
+    if run.findings:
+        evidence = "; ".join(run.findings[0].evidence)
+        return ReplayResult("other", len(run.actions), f"it is violated as well: {evidence}")
+    return ReplayResult("holds", len(run.actions), "the invariant holds")
+
+
+def run_enabled_steps(trace: Trace, config: Any, asked: Sequence[Invariant]) -> Run[Any]:
+    """Run a trace's enabled steps and its recovery phase in ``config``, until a violation."""
+    layer = layer_named(trace.layer)
+    run = Run(layer, config, Checker.of(layer, asked))
+    if not run.findings and not run.follow(trace.actions) and _is_liveness(trace, layer):
+        run.settle(trace.loop)
+    return run
+
+
+def _replay(trace: Trace, *, only: bool) -> ReplayResult:
+    layer = layer_named(trace.layer)
+    run = Run(layer, trace.config, Checker.of(layer, _invariants_to_check(trace, layer, only=only)))
+    detector = DriftDetector(trace)
+    drifted = 0 if detector.differs(0, run.world) else None
+    for number, action in enumerate(trace.actions, start=1):
+        why = why_not_enabled(layer, run.world, action)
+        if why is not None:
+            return ReplayResult(
+                "not_enabled", number, f"{action.sentence()}: {why}", drifted=drifted
+            )
+        before = run.world
+        run.step(action)
+        if drifted is None:
+            whole = state_after(layer, before, action) if run.findings else run.world
+            drifted = number if detector.differs(number, whole) else None
+        if run.findings:
+            break
+    if not run.findings and _is_liveness(trace, layer):
+        run.settle(trace.loop)
+    return _classify_findings(trace, run.findings, len(run.actions), drifted)
+
+
+def _is_liveness(trace: Trace, layer: Model[Any]) -> bool:
+    kinds = {inv.name: inv.kind for inv in invariants_for(layer, None)}
+    return kinds.get(trace.invariant) is Kind.EVENTUALLY
+
+
+def _classify_findings(
+    trace: Trace, findings: tuple[Finding, ...], step: int, drifted: int | None
+) -> ReplayResult:
+    for finding in findings:
+        if finding.invariant.name == trace.invariant:
+            why = "; ".join(finding.evidence)
+            return ReplayResult("same", step, why, findings, drifted)
+    if findings:
+        return ReplayResult(
+            "other", step, f"{findings[0].invariant.name} is violated", findings, drifted
+        )
+    return ReplayResult("holds", step, f"{trace.invariant} holds now", (), drifted)
+
+
+def replay_steps(trace: Trace) -> Iterator[ReplayStep | CalmResult[Any]]:
+    """Yield each step of a trace, then its recovery if it has one. The defect must be injected.
+
+    Stops at a step that is not enabled. Only the trace's own invariant is checked.
+    """
+    layer = layer_named(trace.layer)
+    checker = Checker.of(layer, _invariants_to_check(trace, layer, only=True))
+    world = layer.start(trace.config)
+    with hang_watchdog(_watchdog_interval(trace)):
+        readings, _ = check_initial_state(checker, world)
+    findings: tuple[Finding, ...]
+    for number, action in enumerate(trace.actions, start=1):
+        if why_not_enabled(layer, world, action) is not None:
+            return
+        before, findings = world, ()
+        observed: list[Observation] = []
+        done: list[tuple[Action, Transition[Any]]] = []
+        try:
+            with hang_watchdog(_watchdog_interval(trace)), running_step(action):
+                for small, transition in layer.transitions(world, action):
+                    record_progress()
+                    done.append((small, transition))
+                    readings, findings = checker.read(readings, world, small, transition)
+                    world = transition.world
+                    observed.extend(transition.observed)
+                    if findings:
+                        break
+        except STEP_ERRORS as error:
+            findings = (finding_for_error(action, error),)
+        if number == len(trace.actions) and is_checked_elsewhere(trace):
+            description = trace.machine.description if trace.machine else ""
+            findings = (Finding(machine_check(trace.invariant, description), trace.evidence),)
+        whole = Transition(world, tuple(observed))
+        yield ReplayStep(number, action, before, whole, findings, tuple(done))
+        if findings:
+            return
+    if _is_liveness(trace, layer):
+        calm = check_loop_or_calm(checker, readings, world, trace.loop)
+        yield calm if calm.findings else _run_full_calm_phase(trace, layer) or calm
+
+
+def is_checked_elsewhere(trace: Trace) -> bool:
+    """Return whether a trace's invariant is a machine's method, or in a file that is not loaded."""
+    if trace.machine is not None and trace.machine.is_own_check:
+        return True
+    return needs_users_code(trace) and not has_invariant(trace.layer, trace.invariant)
+
+
+def _checked_form(trace: Trace) -> Invariant | None:
+    """Return a trace's invariant as it was checked, or None if only the user's code has it."""
+    if is_checked_elsewhere(trace):
+        return None
+    try:
+        return invariant_named(layer_named(trace.layer), trace.invariant, trace.defect or "")
+    except BadInput:
+        return None
+
+
+def level_of(trace: Trace) -> Level:
+    """Return the level of a trace's invariant. One that only the user's code has is custom."""
+    invariant = _checked_form(trace)
+    return Level.CUSTOM if invariant is None else invariant.level
+
+
+def level_label_of(trace: Trace) -> str:
+    """Return that level as a failure prints it."""
+    invariant = _checked_form(trace)
+    return Level.CUSTOM.label if invariant is None else invariant.level_label
+
+
+def _run_full_calm_phase(trace: Trace, layer: Model[Any]) -> CalmResult[Any] | None:
+    """Return the recovery phase that waits for all invariants, if it ends with the trace's
+    unsatisfied.
+    """
+    run = Run(
+        layer, trace.config, Checker.of(layer, _invariants_to_check(trace, layer, only=False))
+    )
+    findings = run.follow(trace.actions) or run.settle(trace.loop)
+    return run.calm if any(each.invariant.name == trace.invariant for each in findings) else None
+
+
+def reject_machine_trace(trace: Trace, operation: str) -> None:
+    """Raise ``BadInput`` if only a Hypothesis machine can check the trace's invariant."""
+    if trace.machine is not None and trace.machine.is_own_check:
+        raise BadInput(
+            f"a trace of {trace.machine.name}.{trace.invariant} cannot be {operation}; "
+            "delete it and run the test again, which saves a new, shrunk trace"
+        )
+
+
+def reject_real_trace(trace: Trace, operation: str) -> None:
+    """Raise ``BadInput`` for a trace with real components, whose requests are only recorded."""
+    if trace.has_real_components:
+        raise BadInput(
+            f"a trace of real components cannot be {operation}, because they would send other "
+            "requests after other steps; `wavetank confirm TRACE --real DIR` runs it again"
+        )
+
+
+def rebase(trace: Trace) -> Trace | None:
+    """Return a trace that violates the same invariant in the present model, or None.
+
+    Steps that are no longer enabled are dropped. The rest is tried with fault-free steps in
+    between, and then shrunk.
+    """
+    reject_machine_trace(trace, "rebased")
+    reject_real_trace(trace, "rebased")
+    defect = defect_of(trace)
+    layer = layer_named(trace.layer)
+    with put_back(defect):
+        for between in (0, 1, 2):
+            checker = Checker.of(layer, _invariants_to_check(trace, layer, only=True))
+            run = Run(layer, trace.config, checker)
+            for action in trace.actions:
+                attempts = 0
+                while why_not_enabled(layer, run.world, action) is not None and attempts < between:
+                    attempts += 1
+                    run.follow(_fault_free_steps(layer, run.world))
+                possible = not run.findings and why_not_enabled(layer, run.world, action) is None
+                if run.findings or (possible and run.step(action)):
+                    break
+            if not run.findings and _is_liveness(trace, layer):
+                run.settle(trace.loop)
+            if run.findings and trace.loop:
+                return attrs.evolve(build_trace(run, defect, trace.driver, None), loop=trace.loop)
+            if run.findings:
+                return build_trace(
+                    shrink(run).run,
+                    defect,
+                    f"rebase of {trace.driver.replace('rebase of ', '')}",
+                    trace.seed,
+                )
+    return None
+
+
+def _fault_free_steps(layer: Model[Any], world: Any) -> list[Action]:
+    """Return one enabled action of each kind that is not a fault."""
+    first = (next(rule.enabled(world), None) for rule in layer.rules if rule.fault is None)
+    return [action for action in first if action is not None]

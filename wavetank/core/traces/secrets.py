@@ -1,0 +1,260 @@
+"""Replaces the values of Secrets by placeholders, before they are put into a trace.
+
+A placeholder is a serial number, not a hash, so a weak password cannot be guessed from it. Equal
+values get equal placeholders, also across ``data`` and ``stringData``. A placeholder is valid
+wherever its value was, so the API server gives the same responses when the trace is replayed.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Iterable
+from typing import Any
+from urllib.parse import unquote
+
+import attrs
+
+from wavetank.core.support.secret_annotations import REDACTED, is_public_annotation
+from wavetank.core.traces.tokens import without_tokens
+from wavetank.core.traces.trace import Trace
+from wavetank.model.api.config import Secret
+from wavetank.model.api.json_text import json_object
+from wavetank.model.apiserver.admission.recorded import WebhookReply
+from wavetank.model.apiserver.last_applied import ANNOTATION as LAST_APPLIED
+from wavetank.model.cluster.clients import Call
+from wavetank.model.frozen_map import FrozenMap
+
+_PUBLIC_FIELDS = ("apiVersion", "kind", "type", "immutable")
+_SECRETS_PATH = re.compile(r"/+api/+v1/+(namespaces/+[^/]+/+)?secrets(/|$)")
+_EVENTS_PATH = re.compile(r"/+(api|apis/+events\.k8s\.io)/+v1/+namespaces/+[^/]+/+events(/|$)")
+
+_FREE_TEXT_FIELDS = frozenset(
+    ("annotations", "args", "binaryData", "command", "data", "message", "note", "value")
+)
+"""Fields that accept any text, so a copied value can be replaced without making them invalid."""
+
+_LARGE_VALUE = 32 * 1024
+"""Length from which a placeholder is as long as its value, so that size limits still apply."""
+
+_SHORT_VALUE = 6
+"""Length below which a value is not searched for in free text, where it would match by chance."""
+
+
+def redact_trace(trace: Trace) -> Trace:
+    """Return a session's trace without Secret values. The trace must have no digests."""
+    redactor = Redactor()
+    config = redactor.config(trace.config)
+    actions = tuple(redactor.call(a) if isinstance(a, Call) else a for a in trace.actions)
+    evidence = tuple(map(redactor.free_text, trace.evidence))
+    return attrs.evolve(trace, config=config, actions=actions, evidence=evidence)
+
+
+def redact_calls(calls: Iterable[Call]) -> list[Call]:
+    """Return requests in a form that is the same whether or not they were redacted before."""
+    return list(map(Redactor().call, calls))
+
+
+class Redactor:
+    """Assigns placeholders in the order in which values first appear."""
+
+    def __init__(self) -> None:
+        self._placeholders: dict[bytes, str] = {}
+
+    def config(self, config: Any) -> Any:
+        """Redact the Secrets that a cluster starts with."""
+        if hasattr(config, "kube"):
+            return attrs.evolve(config, kube=self.config(config.kube))
+        if not any(isinstance(each, Secret) for each in config.objects):
+            return config
+        objects = (self._object(o) if isinstance(o, Secret) else o for o in config.objects)
+        return attrs.evolve(config, objects=tuple(objects))
+
+    def _object(self, obj: Secret) -> Secret:
+        annotations = FrozenMap(self._annotations(dict(obj.metadata.annotations)))
+        rest = obj.rest
+        if strings := rest.get("stringData"):
+            rest = rest.set("stringData", FrozenMap(self._values(dict(strings))))
+        return attrs.evolve(
+            obj,
+            metadata=attrs.evolve(obj.metadata, annotations=annotations),
+            data=FrozenMap(self._values(dict(obj.data), is_base64=True)),
+            rest=rest,
+        )
+
+    def call(self, call: Call) -> Call:
+        """Redact the Secrets and tokens in a request, and in the responses of its webhooks."""
+        is_of_secrets = bool(_SECRETS_PATH.match(unquote(call.request.path)))
+        call = self._body(call, is_of_secrets and call.method != "DELETE")
+        body, path = without_tokens(call.body), without_tokens(call.path)
+        if self._placeholders and _EVENTS_PATH.match(path) and (event := json_object(body)):
+            redacted = self._copies(event)  # kopf, for one, posts log messages as Events
+            body = body if redacted == event else json.dumps(redacted)
+        if (body, path) != (call.body, call.path):
+            call = attrs.evolve(call, body=body, path=path)
+        if not call.webhooks:
+            return call
+        replies = tuple(self._reply(each, is_of_secrets) for each in call.webhooks)
+        return attrs.evolve(call, webhooks=replies)
+
+    def _reply(self, reply: WebhookReply, is_of_secrets: bool) -> WebhookReply:
+        body = reply.body
+        if body and (is_of_secrets or "Secret" in body or self._placeholders):
+            data = json.loads(body)
+            if not isinstance(data, list):
+                redacted = self._embedded(data)
+            elif is_of_secrets:
+                redacted = [*map(self._patch_operation, data)]
+            else:
+                redacted = [*map(self._injected_copies, self._embedded(data))]
+            body = body if redacted == data else json.dumps(redacted)
+        denial = reply.denial and json.dumps(self._messages(json.loads(reply.denial)))
+        warnings = tuple(map(self._messages, reply.warnings))
+        failure = self._messages(reply.failure)
+        return attrs.evolve(
+            reply, body=without_tokens(body), denial=denial, warnings=warnings, failure=failure
+        )
+
+    def _injected_copies(self, operation: Any) -> Any:
+        """Redact the known values that a webhook's patch copies into another kind of object."""
+        if not isinstance(operation, dict) or "value" not in operation:
+            return operation
+        is_free_text = not _FREE_TEXT_FIELDS.isdisjoint(str(operation.get("path")).split("/"))
+        redact = self._messages if is_free_text else self._copies
+        return {**operation, "value": redact(operation["value"])}
+
+    def _copies(self, data: Any) -> Any:
+        """Redact the known values in the fields of JSON data that accept any text."""
+        if isinstance(data, list):
+            return [self._copies(each) for each in data]
+        if not isinstance(data, dict) or data.get("kind") == "Secret":
+            return data
+        return {
+            key: self._messages(value) if key in _FREE_TEXT_FIELDS else self._copies(value)
+            for key, value in data.items()
+        }
+
+    def _messages(self, data: Any) -> Any:
+        """Redact each string of JSON data as free text."""
+        if isinstance(data, dict):
+            return {key: self._messages(value) for key, value in data.items()}
+        if isinstance(data, list):
+            return [self._messages(each) for each in data]
+        return self.free_text(data) if isinstance(data, str) and data else data
+
+    def _body(self, call: Call, is_secret: bool) -> Call:
+        """Redact a write of a Secret, or any request whose body contains one."""
+        if not call.body or not (is_secret or "Secret" in call.body):
+            return call
+        try:
+            data = json.loads(call.body)
+            if not is_secret:
+                redacted = self._embedded(data)
+            elif isinstance(data, list):
+                redacted = [self._patch_operation(each) for each in data]
+            else:
+                redacted = self._secret(data)
+        except (ValueError, RecursionError):
+            return attrs.evolve(call, body=REDACTED)  # invalid JSON, as the body was
+        if not is_secret and redacted == data:
+            return call
+        return attrs.evolve(call, body=json.dumps(redacted))
+
+    def free_text(self, text: str) -> str:
+        """Replace the values seen so far wherever a message quotes them."""
+        quoted = {
+            form: replacement
+            for value, placeholder in self._placeholders.items()
+            if len(value) >= _SHORT_VALUE
+            for form, replacement in (
+                (value.decode(errors="replace"), placeholder),
+                (b64encode(value).decode(), _encode(placeholder)),
+            )
+            if form in text
+        }
+        if quoted:  # in one pass, because a value can be part of a placeholder
+            pattern = "|".join(map(re.escape, sorted(quoted, key=len, reverse=True)))
+            text = re.sub(pattern, lambda found: quoted[found[0]], text)
+        return without_tokens(text)
+
+    def _embedded(self, data: Any) -> Any:
+        if isinstance(data, list):
+            return [self._embedded(each) for each in data]
+        if not isinstance(data, dict):
+            return data
+        if data.get("kind") == "Secret" and ("data" in data or "stringData" in data):
+            return self._secret(data)
+        return {key: self._embedded(value) for key, value in data.items()}
+
+    def _patch_operation(self, operation: Any) -> Any:
+        if not isinstance(operation, dict) or not isinstance(operation.get("path"), str):
+            return self._values(operation)
+        if "value" not in operation:
+            return operation
+        keys = [k.replace("~1", "/").replace("~0", "~") for k in operation["path"].split("/")[1:]]
+        value = operation["value"]
+        for key in reversed(keys):
+            value = {key: value}
+        value = self._secret(value)
+        for key in keys:
+            value = value[key]
+        return {**operation, "value": value}
+
+    def _secret(self, data: Any) -> Any:
+        """Redact a Secret or a merge patch of one. A misspelt field may hold values too."""
+        if not isinstance(data, dict):
+            return self._values(data)
+        return {key: self._field(key, value) for key, value in data.items()}
+
+    def _field(self, key: str, value: Any) -> Any:
+        if key != "metadata":
+            is_public = key in _PUBLIC_FIELDS or key.startswith("$")
+            return value if is_public else self._values(value, is_base64=key == "data")
+        if isinstance(value, dict) and "annotations" in value:
+            return {**value, "annotations": self._annotations(value["annotations"])}
+        return value
+
+    def _annotations(self, annotations: Any) -> Any:
+        if not isinstance(annotations, dict):
+            return self._values(annotations)
+        return {name: self._annotation(name, value) for name, value in annotations.items()}
+
+    def _annotation(self, name: str, value: Any) -> Any:
+        if is_public_annotation(name) or name == "$patch":
+            return value
+        if name == LAST_APPLIED and isinstance(value, str) and (applied := json_object(value)):
+            ending = "\n" if value.endswith("\n") else ""
+            return json.dumps(self._secret(applied), separators=(",", ":")) + ending
+        return self._values(value)
+
+    def _values(self, value: Any, *, is_base64: bool = False) -> Any:
+        if isinstance(value, dict):
+            return {
+                key: item if key == "$patch" else self._values(item, is_base64=is_base64)
+                for key, item in value.items()
+            }
+        if isinstance(value, list):
+            return [self._values(item) for item in value]
+        if not isinstance(value, str):
+            return value if value is None or isinstance(value, bool) else 1
+        if not is_base64:
+            return self._placeholder(value.encode(errors="surrogatepass"))
+        try:
+            return _encode(self._placeholder(b64decode("".join(value.split()), validate=True)))
+        except ValueError:
+            return self._placeholder(value.encode(errors="surrogatepass")) + "!"  # still no base64
+
+    def _placeholder(self, value: bytes) -> str:
+        if value in (b"", b"{}", REDACTED.encode()):  # as in Secrets that come from manifests
+            return value.decode()
+        if value not in self._placeholders:
+            number = len(self._placeholders) + 1
+            is_object = json_object(value.decode(errors="replace")) is not None  # .dockerconfigjson
+            text = f'{{"{REDACTED}":{number}}}' if is_object else f"{REDACTED}-{number}"
+            self._placeholders[value] = text.ljust(len(value) * (len(value) >= _LARGE_VALUE))
+        return self._placeholders[value]
+
+
+def _encode(text: str) -> str:
+    return b64encode(text.encode()).decode()

@@ -1,0 +1,124 @@
+"""The trace: everything needed to reproduce one counterexample exactly.
+
+The actions determine the states, so a trace stores actions and no states. State digests reveal when
+the model has changed since it was saved. ``trace_file`` stores a trace as one JSON file.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import field
+
+from wavetank.invariants.renamed import present_name
+from wavetank.model.interface import Action
+from wavetank.model.values import frozen
+
+TRACE_VERSION = 6
+"""The format of new traces.
+
+Format 5 lacks users' HTTP requests in the ``kube`` model.
+Format 4 also lacks an operator's rejected requests, fresh start, mocks, upgrade, failover and aimed
+stale reads. Format 3 also lacks ``fair_time``, ``objects_read``, and rule arguments other than
+literals and API objects.
+Format 2 also lacks some settings and actions, such as a request's user and webhook
+answers. Format 1 also differs in its digests, which include module paths.
+"""
+
+
+@frozen
+class RuleCall:
+    """A call of a user's rule in a Hypothesis machine.
+
+    - ``rule``: the method's name, and ``text``, the call as it is displayed.
+    - ``arguments``: the arguments as a Python literal, or None if they cannot be written as one.
+    - ``start``, ``stop``: the range of the trace's actions that the call took; may be empty.
+    """
+
+    rule: str
+    text: str
+    arguments: str | None
+    start: int
+    stop: int
+
+
+@frozen
+class MachineRecord:
+    """How a Hypothesis machine produced a trace.
+
+    - ``name``, ``file``: the machine's class and the file that defines it.
+    - ``start``, ``stop``: the range of the actions that its rules took. Earlier ones are its
+      set-up.
+    - ``calls``: the calls of the user's own rules, in order.
+    - ``ends``: whether the failure needs the recovery phase or ``teardown``.
+    - ``is_own_check``: whether the trace's invariant is a method of the class.
+    - ``description``: that method's docstring.
+    - ``fair_time``: whether healthy components finish their work before each step that passes time.
+    """
+
+    name: str
+    file: str
+    start: int
+    stop: int
+    calls: tuple[RuleCall, ...] = ()
+    ends: bool = False
+    is_own_check: bool = False
+    description: str = ""
+    fair_time: bool = False
+
+
+@frozen
+class Trace:
+    """One run of a model from its initial state, and the violation that it shows.
+
+    - ``model``, ``config``: the model's name and its configuration.
+    - ``defect``: the ID of the injected defect, or None for the clean model.
+    - ``actions``: the actions taken before the recovery phase, in order.
+    - ``invariant``: the invariant that the last step violates. An ``eventually`` invariant is
+      instead not satisfied within its bound of fair rounds after the actions.
+    - ``evidence``: the messages that the invariant yielded.
+    - ``verdict``: ``violated``; for ``eventually``, ``livelock`` (a state repeats) or
+      ``not_reached`` (the bound was hit without a repetition); or ``held``, for a recorded session
+      without a violation.
+    - ``digests``: the digests of the initial state and of the state after each action; may be
+      empty.
+    - ``driver``, ``seed``: how the trace was found.
+    - ``made_by``: the versions of wavetank and Python, and the extensions that the trace needs.
+    - ``manifests``: the paths of the manifests that the configuration came from, if any.
+    - ``version``: the format, which determines how ``digests`` were computed.
+    - ``loop``: the repeating steps of a livelock whose fair order differs from the model's rounds.
+    - ``machine``: the Hypothesis machine that found the trace, if one did.
+    - ``objects_read``: the objects that a user's invariant read when it failed, such as
+      ``Pod default/web-1``.
+    """
+
+    model: str
+    config: Any
+    actions: tuple[Action, ...]
+    invariant: str
+    evidence: tuple[str, ...]
+    defect: str | None = None
+    verdict: str = "violated"
+    digests: tuple[str, ...] = ()
+    driver: str = ""
+    seed: int | None = None
+    made_by: dict[str, str] = field(factory=dict, eq=False)
+    manifests: tuple[str, ...] = ()
+    version: int = TRACE_VERSION
+    loop: tuple[Action, ...] = ()
+    machine: MachineRecord | None = None
+    objects_read: tuple[str, ...] = ()
+
+    def __attrs_post_init__(self) -> None:
+        if not self.is_own_check:
+            object.__setattr__(self, "invariant", present_name(self.invariant))
+
+    @property
+    def is_own_check(self) -> bool:
+        """Whether ``invariant`` is a method of a user's machine and not a declared invariant."""
+        return self.machine is not None and self.machine.is_own_check
+
+    @property
+    def has_real_components(self) -> bool:
+        """Whether it records the requests of real controllers or of the real scheduler."""
+        return bool(getattr(self.config, "real_components", ()))

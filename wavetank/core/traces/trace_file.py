@@ -1,0 +1,432 @@
+"""Trace files: one trace per JSON file, with one action per line.
+
+Reading is strict. An unknown or missing field, a wrong type, or a truncated or unrelated file
+raises one ``BadInput`` with the file, the JSON path and the expected form. Traces of earlier
+releases are migrated on load. Writing is atomic and never overwrites a file with different content.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from hashlib import blake2b
+from itertools import zip_longest
+from pathlib import Path
+from typing import Any, TypeVar
+
+from wavetank.core.defects.bank import defect_named, is_applicable_to
+from wavetank.core.extensions import invariant_named, missing_extensions
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import state_after, why_not_enabled
+from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large
+from wavetank.core.support.temporary_files import try_claim_name, write_temporary
+from wavetank.core.traces.bounds import check_config
+from wavetank.core.traces.codec import check_text, escape_text, from_json_data, to_json_data
+from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.trace import TRACE_VERSION, MachineRecord, Trace
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.renamed import released_name
+from wavetank.model.digest import digester
+from wavetank.model.interface import Model
+
+T = TypeVar("T")
+
+FORMAT = "wavetank trace"
+
+MAX_ACTIONS = 500_000
+"""Maximum length of a trace. A counterexample has up to a few thousand actions."""
+
+FIELD_TYPES = {
+    "format": str,
+    "version": int,
+    "layer": str,
+    "config": dict,
+    "defect": (str, type(None)),
+    "invariant": str,
+    "verdict": str,
+    "evidence": list,
+    "actions": list,
+    "loop": list,
+    "digests": list,
+    "driver": str,
+    "seed": (int, type(None)),
+    "made_by": dict,
+    "manifests": list,
+    "machine": dict,
+    "objects_read": list,
+}
+TYPE_DESCRIPTIONS: dict[Any, str] = {
+    str: "a string",
+    int: "a whole number",
+    dict: "an object",
+    list: "a list",
+    (str, type(None)): "a string or null",
+    (int, type(None)): "a whole number or null",
+}
+VERDICTS = ("violated", "livelock", "not_reached", "held")
+
+
+class NeedsExtensions(BadInput):
+    """The trace needs extensions that are not loaded."""
+
+
+def dump_trace(trace: Trace) -> str:
+    """Return the text of a trace's file. Raises ``BadInput`` if it could not be read again."""
+    _check_length(len(trace.actions) + len(trace.loop), "the trace")
+    layer = layer_named(trace.layer)
+    actions, loop = (
+        [{"do": layer.name_of(a), **to_json_data(a)} for a in each]
+        for each in (trace.actions, trace.loop)
+    )
+    parts = {
+        "format": FORMAT,
+        "version": trace.version,
+        "layer": trace.layer,
+        "config": to_json_data(trace.config, terse=True),
+        "defect": trace.defect,
+        "invariant": trace.invariant if trace.is_own_check else released_name(trace.invariant),
+        "verdict": trace.verdict,
+        "evidence": list(map(escape_text, trace.evidence)),
+        **({"objects_read": [*map(escape_text, trace.objects_read)]} if trace.objects_read else {}),
+        "actions": actions,
+        **({"loop": loop} if loop else {}),
+        "digests": list(trace.digests),
+        "driver": trace.driver,
+        "seed": trace.seed,
+        "made_by": {name: escape_text(value) for name, value in trace.made_by.items()},
+        "manifests": list(map(escape_text, trace.manifests)),
+        **({"machine": to_json_data(trace.machine, terse=True)} if trace.machine else {}),
+    }
+    lines = []
+    for name, value in parts.items():
+        if name in ("actions", "loop", "evidence") and value:
+            inside = ",\n".join("    " + json.dumps(item) for item in value)
+            lines.append(f"  {json.dumps(name)}: [\n{inside}\n  ]")
+        else:
+            lines.append(f"  {json.dumps(name)}: {json.dumps(value)}")
+    text = "{\n" + ",\n".join(lines) + "\n}\n"
+    if len(text) > MAX_FILE_BYTES:
+        raise too_large("the trace", MAX_FILE_BYTES)
+    return text
+
+
+def _check_length(actions: int, where: str) -> None:
+    if actions > MAX_ACTIONS:
+        raise BadInput(f"{where}: {actions:,} actions are more than the limit of {MAX_ACTIONS:,}")
+
+
+def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
+    """Parse a trace from ``text``. ``where`` names the file in error messages.
+
+    With ``to_view``, a trace of a user's invariant opens without the user's files, if its recorded
+    states can be reached without them.
+    """
+    _check_length(text.count('"do"'), where)
+    try:
+        parts = json.loads(text, object_pairs_hook=lambda pairs: _build_unique_object(pairs, where))
+    except json.JSONDecodeError as error:
+        raise BadInput(
+            f"{where}: line {error.lineno}: not JSON ({error.msg}); "
+            "is the file truncated, or no trace?"
+        ) from None
+    except RecursionError:
+        raise BadInput(f"{where}: not a trace: nested too deeply") from None
+    except ValueError as error:
+        raise BadInput(f"{where}: not a trace: {error}") from None
+    if not isinstance(parts, dict) or parts.get("format") != FORMAT:
+        raise BadInput(f'{where}: not a trace: expected an object with "format": "{FORMAT}"')
+    parts.setdefault("loop", [])
+    parts.setdefault("machine", {})
+    parts.setdefault("objects_read", [])
+    _check_fields(parts, where)
+    missing = missing_extensions(needed_extensions(parts["made_by"]))
+    if missing and to_view and (trace := _without_extensions(parts, where)) is not None:
+        return trace
+    if missing:
+        needs = " ".join(f"--with {name}" for name in missing)
+        raise NeedsExtensions(
+            f"{where}: the trace needs {needs}; add that option (in pytest, list the file under "
+            "tank_with in the configuration, or import it in conftest.py)"
+        )
+    layer = _look_up(where, "layer", lambda: layer_named(parts["layer"]))
+    if parts["version"] == 1:
+        from wavetank.core.traces.first_release.recognition import is_from_first_release
+
+        if is_from_first_release(parts):
+            from wavetank.core.traces.first_release.migration import migrate_trace
+
+            return migrate_trace(
+                parts, lambda migrated: _build_trace(migrated, layer, where), where
+            )
+    return _build_trace(parts, layer, where)
+
+
+def _without_extensions(parts: dict[str, Any], where: str) -> Trace | None:
+    """Return the trace of a user's invariant if the loaded model reaches its last state."""
+    if parts["version"] == 1 or parts["verdict"] != "violated" or not parts["digests"]:
+        return None
+    try:
+        layer = layer_named(parts["layer"])
+        trace = _build_trace(parts, layer, where, is_viewed=True)
+        world = layer.start(trace.config)
+        for action in trace.actions:
+            if why_not_enabled(layer, world, action) is not None:
+                return None
+            world = state_after(layer, world, action)
+    except BadInput:
+        return None
+    return trace if digester()(world) == trace.digests[-1] else None
+
+
+def needs_users_code(trace: Trace) -> bool:
+    """Return whether a trace was opened without the files that can check its invariant."""
+    return bool(missing_extensions(needed_extensions(trace.made_by)))
+
+
+def needed_extensions(made_by: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    """Return the name and content digest ("" if unknown) of each extension that a trace needs."""
+    names = made_by.get("extensions", "")
+    contents = made_by.get("extension_contents", "").split(", ")
+    given = names.split(", ") if names else []
+    return tuple(zip_longest(given, contents[: len(given)], fillvalue=""))
+
+
+def _build_unique_object(pairs: list[tuple[str, Any]], where: str) -> dict[str, Any]:
+    """Build a JSON object, rejecting duplicate keys, which would silently hide a value."""
+    found: dict[str, Any] = {}
+    for name, value in pairs:
+        if name in found:
+            raise BadInput(f"{where}: the field {short_repr(name)} is there twice in one object")
+        found[name] = value
+    return found
+
+
+def _build_trace(
+    parts: dict[str, Any], layer: Model[Any], where: str, *, is_viewed: bool = False
+) -> Trace:
+    """Build the trace from JSON fields whose presence and types have been checked."""
+    machine = _parse_machine(parts, where)
+    is_own_check = machine is not None and machine.is_own_check
+    if is_own_check or (is_viewed and parts["invariant"].isidentifier()):
+        invariant = machine_check(parts["invariant"])
+    else:
+        invariant = _look_up(where, "invariant", lambda: invariant_named(layer, parts["invariant"]))
+    if parts["verdict"] not in ("violated", "held") and invariant.kind is not Kind.EVENTUALLY:
+        raise BadInput(
+            f"{where}: $.verdict: {parts['verdict']!r} is said of what must happen eventually; "
+            f"{invariant.name} is {invariant.kind.value}, so it can only be 'violated'"
+        )
+    if parts["defect"] is not None:
+        defect = _look_up(where, "defect", lambda: defect_named(parts["defect"]))
+        if not is_applicable_to(defect, layer):
+            raise BadInput(
+                f"{where}: $.defect: {defect.id} is a defect of {defect.layer}, which the "
+                f"{layer.name} model has no part of"
+            )
+    actions, loop = (_parse_actions(parts, name, layer, where) for name in ("actions", "loop"))
+    config = from_json_data(layer.config, parts["config"], where, "$.config")
+    check_config(layer, config, where)
+    try:
+        layer.start(config)
+    except Exception as error:
+        raise BadInput(f"{where}: $.config: no state can be built from it: {error}") from None
+    return Trace(
+        model=parts["layer"],
+        config=config,
+        actions=actions,
+        loop=loop,
+        invariant=parts["invariant"],
+        evidence=tuple(parts["evidence"]),
+        defect=parts["defect"],
+        verdict=parts["verdict"],
+        digests=tuple(parts["digests"]),
+        driver=parts["driver"],
+        seed=parts["seed"],
+        made_by=parts["made_by"],
+        manifests=tuple(parts["manifests"]),
+        version=parts["version"],
+        machine=machine,
+        objects_read=tuple(parts.get("objects_read", ())),
+    )
+
+
+def _parse_machine(parts: dict[str, Any], where: str) -> MachineRecord | None:
+    if not parts.get("machine"):
+        return None
+    record: MachineRecord = from_json_data(MachineRecord, parts["machine"], where, "$.machine")
+    ranges = (position for call in record.calls for position in (call.start, call.stop))
+    positions = [0, record.start, *ranges, record.stop, len(parts["actions"])]
+    if positions != sorted(positions):
+        raise BadInput(f"{where}: $.machine: its ranges of actions are out of order or too long")
+    if record.is_own_check and not parts["invariant"].isidentifier():
+        raise BadInput(f"{where}: $.invariant: expected the name of a method of {record.name}")
+    return record
+
+
+def _parse_actions(
+    parts: dict[str, Any], name: str, layer: Model[Any], where: str
+) -> tuple[Any, ...]:
+    """Parse the actions in the field ``name``."""
+    kinds = {rule.name: rule.action for rule in layer.rules}
+    actions = []
+    for position, item in enumerate(parts[name]):
+        path = f"$.{name}[{position}]"
+        if not isinstance(item, dict) or not isinstance(item.get("do"), str):
+            raise BadInput(f'{where}: {path}: expected an object like {{"do": "deliver", ...}}')
+        kind = kinds.get(item["do"])
+        if kind is None:
+            raise BadInput(
+                f"{where}: {path}.do: the {layer.name} model has no action "
+                f"{item['do']!r}{did_you_mean(item['do'], kinds)}"
+            )
+        values = {key: value for key, value in item.items() if key != "do"}
+        actions.append(from_json_data(kind, values, where, path))
+    return tuple(actions)
+
+
+def _look_up(where: str, field: str, find: Callable[[], T]) -> T:
+    """Return ``find()``, adding the file and field to the error for an unknown name."""
+    try:
+        return find()
+    except BadInput as error:
+        raise BadInput(f"{where}: $.{field}: {error}") from None
+
+
+def _check_fields(parts: dict[str, Any], where: str) -> None:
+    version = parts.get("version")
+    if isinstance(version, bool) or version not in range(1, TRACE_VERSION + 1):
+        newer = isinstance(version, int) and version > TRACE_VERSION
+        raise BadInput(
+            f"{where}: $.version: {version!r}; this wavetank reads versions 1 to {TRACE_VERSION}"
+            + ("; the file was made by a newer one" if newer else "")
+        )
+    for name in parts:
+        if name not in FIELD_TYPES:
+            raise BadInput(f"{where}: $.{name}: unknown field{did_you_mean(name, FIELD_TYPES)}")
+    for name, kind in FIELD_TYPES.items():
+        if name not in parts:
+            raise BadInput(f"{where}: $.{name}: the field is missing")
+        if not isinstance(parts[name], kind) or isinstance(parts[name], bool):  # type: ignore[arg-type]
+            raise BadInput(
+                f"{where}: $.{name}: expected {TYPE_DESCRIPTIONS[kind]}, "
+                f"found {short_repr(parts[name])}"
+            )
+    if parts["verdict"] not in VERDICTS:
+        raise BadInput(f"{where}: $.verdict: expected one of {', '.join(VERDICTS)}")
+    if not all(isinstance(item, str) for item in parts["made_by"].values()):
+        raise BadInput(f"{where}: $.made_by: expected names with strings")
+    for name in ("evidence", "digests", "manifests", "objects_read"):
+        if not all(isinstance(item, str) for item in parts[name]):
+            raise BadInput(f"{where}: $.{name}: expected a list of strings")
+        for position, item in enumerate(parts[name]):
+            check_text(item, where, f"$.{name}[{position}]")
+    for name, item in (("driver", parts["driver"]), *parts["made_by"].items()):
+        check_text(item, where, f"$.{name}")
+    if len(parts["digests"]) not in (0, len(parts["actions"]) + 1):
+        raise BadInput(
+            f"{where}: $.digests: expected one for the start and one for each of the "
+            f"{len(parts['actions'])} actions, found {len(parts['digests'])}"
+        )
+
+
+def read_trace(path: Path, *, to_view: bool = False) -> Trace:
+    """Read the trace in the file at ``path``. For ``to_view``, see :func:`load_trace`."""
+    try:
+        content = read_bytes(resolve_bundled(path))
+        text = content.decode(json.detect_encoding(content))  # allows a BOM and UTF-16
+    except UnicodeDecodeError:
+        raise BadInput(f"{path}: not a text file; expected a JSON trace") from None
+    return load_trace(text, str(path), to_view=to_view)
+
+
+def trace_name(trace: Trace) -> str:
+    """Return a name like ``raft-R1-leader_completeness-1a2b3c4d``.
+
+    Its parts are the model, the defect, the invariant and a digest of the configuration and
+    actions.
+    """
+    what = json.dumps(
+        [
+            trace.layer,
+            to_json_data(trace.config, terse=True),
+            [[type(a).kind(), to_json_data(a)] for a in trace.actions],
+            *([trace.machine.name, [c.text for c in trace.machine.calls]] if trace.machine else []),
+        ]
+    )
+    short = blake2b(what.encode(), digest_size=4).hexdigest()
+    parts = [trace.layer, trace.defect, trace.invariant, short]
+    return "-".join(part for part in parts if part)
+
+
+def save_trace(trace: Trace, folder: Path) -> Path:
+    """Save a trace in ``folder`` and return its path. The same trace always gets the same file.
+
+    The file is created atomically, and a file with different content is never replaced. Raises
+    ``BadInput`` if the folder cannot be written, or if the trace could never be replayed.
+    """
+    for call in trace.machine.calls if trace.machine else ():
+        if call.arguments is None:
+            raise BadInput(
+                f"a trace cannot store the arguments of {call.text}; pass plain values, or "
+                "dataclasses, attrs classes, enums or named tuples that are defined at the top "
+                "level of a module"
+            )
+    former = trace_name(trace).replace(
+        f"-{trace.invariant}-", f"-{released_name(trace.invariant)}-"
+    )
+    if _is_same_counterexample(folder / f"{former}.json", trace):
+        return folder / f"{former}.json"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        temporary = write_temporary(dump_trace(trace), folder)
+    except OSError as error:
+        raise BadInput(f"{folder}: cannot be written: {error.strerror}") from None
+    try:
+        for attempt in range(1, 1000):
+            name = trace_name(trace) + ("" if attempt == 1 else f"-{attempt}")
+            path = folder / f"{name}.json"
+            if try_claim_name(path, temporary) or _is_same_counterexample(path, trace):
+                return path
+        raise BadInput(f"{folder}: too many traces of the same name")
+    finally:
+        temporary.unlink(missing_ok=True)
+
+
+def refresh_trace(trace: Trace, path: Path) -> None:
+    """Replace a trace's file with the same counterexample and its present digests.
+
+    A symbolic link is followed. Raises ``BadInput`` if the file cannot be written.
+    """
+    replace_file(path, dump_trace(trace))
+
+
+def replace_file(path: Path, text: str) -> None:
+    """Replace a file's content atomically. Raises ``BadInput`` if it cannot be written."""
+    place = path.resolve()
+    try:
+        place.parent.mkdir(parents=True, exist_ok=True)
+        temporary = write_temporary(text, place.parent)
+        try:
+            temporary.replace(place)
+        finally:
+            temporary.unlink(missing_ok=True)
+    except OSError as error:
+        raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
+
+
+def _is_same_counterexample(path: Path, trace: Trace) -> bool:
+    """Return whether the file holds the same counterexample, regardless of how it was found."""
+    if not path.is_file():  # ``read_trace`` would fall back on a bundled trace of that name
+        return False
+    try:
+        other = read_trace(path)
+    except BadInput:
+        return False
+    return (other.config, other.actions, other.invariant, other.defect) == (
+        trace.config,
+        trace.actions,
+        trace.invariant,
+        trace.defect,
+    )

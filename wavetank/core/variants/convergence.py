@@ -1,0 +1,88 @@
+"""Decides when a cluster has converged, for runs that start with all pods ready."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Model
+
+MAX_ROUNDS = 100
+"""Fair rounds, of ten simulated seconds each, that a cluster gets to converge."""
+
+MAX_IDLE_ROUNDS = 32
+"""Rounds without progress after which it is given up: longer than the largest restart back-off."""
+
+
+class NotConverged(BadInput):
+    """The cluster does not converge, for this ``reason``."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f"{self.reason}; `wavetank check` on the manifests shows why"
+
+
+def pending_work(state: Any) -> list[str]:
+    """Return what keeps a state from being converged; empty if it is.
+
+    A cluster is converged when its workloads are rolled out and available, and a Raft group when it
+    has a leader.
+    """
+    plane = getattr(state, "plane", state)
+    if isinstance(plane, ControlPlane):
+        return [*_unavailable_workloads(plane), *_unsettled_pods(plane)]
+    group = getattr(state, "group", state)
+    from wavetank.model.raft.node import Role  # slow to import
+
+    has_leader = any(node and node.role is Role.LEADER for node in map(group.node, group.members))
+    return [] if has_leader else ["no leader is elected"]
+
+
+def _unavailable_workloads(plane: ControlPlane) -> Iterator[str]:
+    for kind in ("Deployment", "StatefulSet", "ReplicaSet", "DaemonSet"):
+        for workload in plane.objects(kind):
+            status, name = workload.status, f"{kind} {key_of(workload)}"
+            if kind == "DaemonSet":
+                wanted, available = status.desired_number_scheduled, status.number_available
+            else:
+                wanted, available = workload.spec.replicas, status.available_replicas
+            if available != wanted:
+                yield f"{name} has {available} of {wanted} pods available"
+            elif status.observed_generation < workload.metadata.generation:
+                yield f"{name} has not been reconciled"
+
+
+def _unsettled_pods(plane: ControlPlane) -> Iterator[str]:
+    for pod in plane.objects("Pod"):
+        runs_forever = pod.spec.restart_policy == "Always"
+        if is_deleting(pod):
+            yield f"Pod {key_of(pod)} is terminating"
+        elif runs_forever and not pod.status.ready and pod.status.phase != "Failed":
+            yield f"Pod {key_of(pod)} is {'not ready' if pod.spec.node_name else 'not scheduled'}"
+
+
+def rounds_to_converge(layer: Model[Any], config: Any) -> int:
+    """Return the number of fair rounds after which the initial state has converged.
+
+    It must be converged in two rounds in a row, so that endpoints and budgets have caught up.
+    Raises ``BadInput`` if it never is.
+    """
+    state, recent = layer.start(config), deque[list[str]](maxlen=MAX_IDLE_ROUNDS)
+    for rounds in range(1, MAX_ROUNDS + 1):
+        state = fair_round(layer, state)
+        pending = pending_work(state)
+        if recent and not recent[-1] and not pending:
+            return rounds
+        if recent.count(pending) == MAX_IDLE_ROUNDS:
+            break
+        recent.append(pending)
+    why = "; ".join(pending[:3]) or "the cluster keeps changing"
+    raise NotConverged(f"cannot start converged: {why}")

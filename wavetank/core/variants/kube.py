@@ -1,0 +1,327 @@
+"""Small ``kube`` variants with the preconditions for bugs that the default one lacks.
+
+Each variant is one function, whose docstring says what it exercises, and is small enough that a few
+thousand steps reach that behaviour. Events that are rare by default are frequent here: rejected
+writes, lost responses, clock skew and reused names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.variants import controllers, kubelet, scheduler
+from wavetank.core.variants.optional_controllers import OPTIONAL_CONTROLLER_VARIANTS
+from wavetank.core.variants.renamed import Variants
+from wavetank.model.api.autoscaling import (
+    HorizontalPodAutoscaler,
+    HorizontalPodAutoscalerSpec,
+    ScaleTarget,
+)
+from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
+from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
+from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.node import Node, NodeSpec, NodeStatus
+from wavetank.model.api.pod import (
+    Container,
+    Pod,
+    PodSpec,
+    ResourceRequirements,
+    TopologySpreadConstraint,
+    pod_template,
+)
+from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
+from wavetank.model.api.quota import PriorityClass, ResourceQuota
+from wavetank.model.api.selectors import LabelSelector, Taint, Toleration
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet, StatefulSetSpec
+from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.workloads import Deployment, DeploymentStrategy
+from wavetank.model.assembled.kube import STOCK
+from wavetank.model.cluster.config import (
+    DEFAULT_FAULTS,
+    GIB,
+    KubeConfig,
+    batch_job,
+    example_node,
+    web_deployment,
+)
+from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.frozen_map import FrozenMap
+
+WEB = FrozenMap({"app": "web"})
+ZONE = "topology.kubernetes.io/zone"
+FREQUENT_FAULTS = FrozenMap(
+    {
+        **DEFAULT_FAULTS,
+        "break watch": 4,
+        "lose answer": 4,
+        "refuse write": 8,
+        "skew clock": 1,
+        "unwell pod": 4,
+    }
+)
+"""Higher limits for faults that the default configuration allows once or not at all."""
+
+
+def _pdb(name: str, **bound: Any) -> PodDisruptionBudget:
+    return PodDisruptionBudget(
+        ObjectMeta(name), PodDisruptionBudgetSpec(LabelSelector(WEB), **bound)
+    )
+
+
+def _service(namespace: str = "default", **spec: Any) -> Service:
+    return Service(ObjectMeta("web", namespace), ServiceSpec(WEB, (ServicePort(80, 8080),), **spec))
+
+
+def _small_node(name: str, zone: str, cpu: int, memory: int) -> Node:
+    allocatable = FrozenMap({"cpu": cpu, "memory": memory, "pods": 10})
+    node = example_node(name, zone)
+    return evolve(node, status=NodeStatus(allocatable, node.status.conditions))
+
+
+def _with_spec(deployment: Deployment, **spec: Any) -> Deployment:
+    return evolve(deployment, spec=evolve(deployment.spec, **spec))
+
+
+def _pod(name: str, cpu: int, memory: int = 0, **spec: Any) -> Pod:
+    resources = ResourceRequirements(FrozenMap({"cpu": cpu, "memory": memory}))
+    return Pod(
+        ObjectMeta(name, labels=WEB), evolve(PodSpec((Container("db", "db:1", resources),)), **spec)
+    )
+
+
+def pdb_drains() -> KubeConfig:
+    """Running pods under a PodDisruptionBudget that is edited, and node drains."""
+    return KubeConfig(
+        objects=(web_deployment(), _service(), _pdb("web", min_available=2)),
+        edits=(_pdb("web", max_unavailable=1), _pdb("web", min_available="50%")),
+        max_user_operations=8,
+        rare_user_operations=True,
+        faults=FREQUENT_FAULTS,
+    )
+
+
+def name_reuse() -> KubeConfig:
+    """Two namespaces with a Deployment and a Service of the same name, deleted and recreated.
+
+    One Deployment uses the Recreate strategy and is paused; the other sets minReadySeconds.
+    """
+    first = _with_spec(web_deployment(2), strategy=DeploymentStrategy("Recreate"))
+    other = _with_spec(web_deployment(1), min_ready_seconds=15)
+    other = evolve(other, metadata=evolve(other.metadata, namespace="other"))
+    return KubeConfig(
+        objects=(
+            Namespace(ObjectMeta("other", "")),
+            first,
+            _service(),
+            other,
+            _service("other", publish_not_ready_addresses=True),
+        ),
+        edits=(_with_spec(first, paused=True), _with_spec(web_deployment(3), paused=True)),
+        flags=FrozenMap({"max-endpoints-per-slice": 2}),
+        max_user_operations=12,
+        rare_user_operations=True,
+        faults=FREQUENT_FAULTS,
+    )
+
+
+def taints() -> KubeConfig:
+    """Taints with permanent and time-limited tolerations, node failures and clock skew."""
+    dedicated, leaking = Taint("dedicated", "db", "NoSchedule"), Taint("leaking", "", "NoExecute")
+    noisy = Taint("noisy", "", "NoExecute")
+    n1, n2, n3 = (example_node(f"n{number}", "zone-a") for number in (1, 2, 3))
+    tolerations = (
+        Toleration("dedicated", "Exists"),
+        Toleration("leaking", "Exists", effect="NoExecute", toleration_seconds=100),
+        Toleration("noisy", "Exists", effect="NoExecute", toleration_seconds=200),
+    )
+    return KubeConfig(
+        nodes=(
+            evolve(n1, spec=NodeSpec(taints=(dedicated,))),
+            evolve(n2, spec=NodeSpec(taints=(noisy, leaking))),
+            n3,
+            example_node("n4", "zone-b"),
+        ),
+        objects=(
+            web_deployment(2),
+            _service(),
+            _pod(
+                "db",
+                500,
+                tolerations=tolerations,
+                node_selector=FrozenMap({"kubernetes.io/hostname": "n1"}),
+            ),
+            _pod("log", 100, tolerations=tolerations[1:]),
+        ),
+        faults=FREQUENT_FAULTS.set("cut node", 4).set("crash node", 3).set("skew clock", 3),
+        max_user_operations=6,
+        rare_user_operations=True,
+    )
+
+
+def pod_name_reuse() -> KubeConfig:
+    """Pods with fixed names that compete for memory, and are deleted and recreated.
+
+    One is assigned directly to a node where it does not fit, and fails. The pod garbage collector
+    deletes terminated pods and the pods of deleted nodes.
+    """
+    return KubeConfig(
+        controllers=(*(c.name for c in STOCK if not c.for_kinds), "pod-garbage-collector"),
+        nodes=(_small_node("n1", "zone-a", 2000, GIB), _small_node("n2", "zone-b", 600, 4 * GIB)),
+        objects=(_pod("db", 200, GIB), _pod("log", 500, GIB // 2), web_deployment(1), _service()),
+        edits=(_pod("cache", 200, GIB), _pod("big", 1900, GIB), _pod("cron", 1500, node_name="n1")),
+        flags=FrozenMap({"terminated-pod-gc-threshold": 1}),
+        max_user_operations=12,
+        rare_user_operations=True,
+        faults=FREQUENT_FAULTS,
+    )
+
+
+def statefulset_and_daemonset() -> KubeConfig:
+    """A StatefulSet with volume claims, and a DaemonSet.
+
+    Both are rolled out to images that may be broken. Pods are deleted, and nodes are added and
+    removed.
+    """
+    template = web_deployment().spec.template
+    spread = TopologySpreadConstraint(ZONE, label_selector=LabelSelector(WEB))
+    spreading = evolve(template.spec, topology_spread_constraints=(spread,))
+    gigabyte = {"requests": {"storage": "1Gi"}}
+    claim = freeze(
+        {
+            "metadata": {"name": "data"},
+            "spec": {"accessModes": ["ReadWriteOnce"], "resources": gigabyte},
+        }
+    )
+    set_spec = StatefulSetSpec(
+        2,
+        LabelSelector(WEB),
+        evolve(template, spec=spreading),
+        service_name="web",
+        volume_claim_templates=(claim,),
+        persistent_volume_claim_retention_policy=ClaimRetention(when_scaled="Delete"),
+    )
+    log = FrozenMap({"app": "log"})
+    daemon = pod_template(log, template.spec)
+    return KubeConfig(
+        objects=(
+            StatefulSet(ObjectMeta("web"), set_spec),
+            DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(log), daemon)),
+            _service(),
+        ),
+        spare_nodes=(example_node("n4", "zone-a"),),
+        max_user_operations=8,
+        rare_user_operations=True,
+        faults=FREQUENT_FAULTS,
+    )
+
+
+def jobs() -> KubeConfig:
+    """Jobs whose pods succeed or fail, a CronJob, and cleanup of finished Jobs."""
+    twice = JobSpec(parallelism=2, completions=3, backoff_limit=2, ttl_seconds_after_finished=60)
+    numbered = JobSpec(parallelism=2, completions=2, completion_mode="Indexed")
+    tick = CronJobSpec(
+        "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"
+    )
+    return KubeConfig(
+        objects=(
+            batch_job(twice),
+            batch_job(numbered, "numbered"),
+            CronJob(ObjectMeta("tick"), tick),
+        ),
+        max_user_operations=6,
+        faults=FREQUENT_FAULTS,
+    )
+
+
+def hpa_with_quota() -> KubeConfig:
+    """A Deployment that is autoscaled on its load, within a ResourceQuota."""
+    web = web_deployment(2)
+    load = FrozenMap({f"{LOAD}cpu": "1100m"})
+    quota_spec = FrozenMap({"hard": FrozenMap({"pods": "4", "requests.cpu": "2"})})
+    return KubeConfig(
+        objects=(
+            evolve(web, metadata=evolve(web.metadata, annotations=load)),
+            HorizontalPodAutoscaler(
+                ObjectMeta("web"),
+                HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 5),
+            ),
+            ResourceQuota(ObjectMeta("all"), Unread(quota_spec)),
+            _service(),
+        ),
+        max_user_operations=8,
+        rare_user_operations=True,
+        faults=FREQUENT_FAULTS,
+        gives_addresses=True,
+    )
+
+
+def preemption() -> KubeConfig:
+    """A full cluster in which higher-priority pods preempt others, despite a
+    PodDisruptionBudget.
+    """
+    classes = tuple(
+        PriorityClass(ObjectMeta(name, ""), value) for name, value in (("high", 1000), ("mid", 100))
+    )
+    return KubeConfig(
+        nodes=tuple(_small_node(f"n{n}", f"zone-{n}", 1000, 4 * GIB) for n in (1, 2)),
+        objects=(*classes, web_deployment(4), _pdb("web", min_available=3), _service()),
+        edits=(
+            deployment_with_priority("db", "high", 500),
+            deployment_with_priority("queue", "mid", 500, replicas=2),
+            deployment_with_priority("cache", "mid", 900),
+        ),
+        images=("web:2", "web:1"),
+        scales=(3, 5),
+        max_user_operations=8,
+        faults=FREQUENT_FAULTS,
+        warm_up=4,
+    )
+
+
+def deployment_with_priority(
+    name: str, priority_class: str, cpu: int, replicas: int = 1
+) -> Deployment:
+    """Return a Deployment whose pods have this PriorityClass and request ``cpu`` millicores."""
+    labels = FrozenMap({"app": name})
+    resources = ResourceRequirements(FrozenMap({"cpu": cpu}))
+    spec = PodSpec(
+        (Container(name, f"{name}:1", resources),),
+        rest=Rest({"priorityClassName": priority_class}),
+    )
+    return evolve(
+        _with_spec(
+            web_deployment(replicas),
+            selector=LabelSelector(labels),
+            template=pod_template(labels, spec),
+        ),
+        metadata=ObjectMeta(name, labels=labels),
+    )
+
+
+_CONFIGS: Mapping[str, KubeConfig] = {
+    **{
+        make.__name__: make()
+        for make in (
+            pdb_drains,
+            name_reuse,
+            taints,
+            pod_name_reuse,
+            statefulset_and_daemonset,
+            jobs,
+            hpa_with_quota,
+            preemption,
+        )
+    },
+    **kubelet.VARIANTS,
+    **OPTIONAL_CONTROLLER_VARIANTS,
+    **controllers.VARIANTS,
+    **scheduler.VARIANTS,
+}
+
+VARIANTS = Variants("kube", _CONFIGS)
+"""The variants, by name."""

@@ -1,0 +1,436 @@
+"""Small ``kube`` variants for common controllers that the default configuration never uses.
+
+They follow the conventions of ``kube.py``, and cover volumes, Job policies, CronJob time zones,
+non-default update strategies, Service address allocation and an operator.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from wavetank.core.variants.building_blocks import (
+    web_replica_set,
+    with_metadata,
+    with_owners,
+    with_spec,
+)
+from wavetank.core.variants.kubelet import build_object
+from wavetank.model.api.batch import (
+    CronJob,
+    CronJobSpec,
+    JobSpec,
+    JobTemplate,
+    OnExitCodes,
+    OnPodCondition,
+    PodFailurePolicy,
+    PodFailurePolicyRule,
+    SuccessPolicy,
+    SuccessPolicyRule,
+)
+from wavetank.model.api.daemon_set import (
+    DaemonSet,
+    DaemonSetSpec,
+    DaemonSetUpdateStrategy,
+    NodeByNode,
+)
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.node import Node, NodeSpec
+from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements, pod_template
+from wavetank.model.api.selectors import LabelSelector, Taint
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.api.stateful_set import (
+    ClaimRetention,
+    Ordinals,
+    PartitionedUpdate,
+    StatefulSet,
+    StatefulSetSpec,
+    StatefulSetUpdateStrategy,
+)
+from wavetank.model.api.storage import (
+    PersistentVolume,
+    PersistentVolumeClaim,
+    PersistentVolumeClaimSpec,
+    PersistentVolumeSpec,
+    StorageClass,
+)
+from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.cluster.config import (
+    DEFAULT_FAULTS,
+    GIB,
+    KubeConfig,
+    batch_job,
+    example_node,
+    web_deployment,
+)
+from wavetank.model.controllers.databases import database
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.sorts import NodeName
+
+WEB = FrozenMap({"app": "web"})
+JOB_CONTROLLERS = ("job-controller", "scheduler", "batch-garbage-collector")
+READ_WRITE_ONCE = ("ReadWriteOnce",)
+"""Access modes of a volume that only one node can mount at a time."""
+
+
+def _faults(**more: int) -> FrozenMap[str, int]:
+    named = {name.replace("_", " "): count for name, count in more.items()}
+    return DEFAULT_FAULTS.update({"refuse write": 4, "lose answer": 2, **named})
+
+
+def _claim(name: str, size: int, storage_class: str | None) -> PersistentVolumeClaim:
+    resources = ResourceRequirements(FrozenMap({"storage": size}))
+    rest = Rest({"accessModes": READ_WRITE_ONCE})
+    return PersistentVolumeClaim(
+        ObjectMeta(name), PersistentVolumeClaimSpec(resources, storage_class, rest)
+    )
+
+
+def _persistent_volume(
+    name: str, size: int, modes: tuple[str, ...] = READ_WRITE_ONCE
+) -> PersistentVolume:
+    capacity = FrozenMap({"storage": size})
+    rest = Rest({"accessModes": modes, "hostPath": FrozenMap({"path": f"/disks/{name}"})})
+    return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(capacity, "", rest))
+
+
+def _storage_class(name: str, mode: str) -> StorageClass:
+    is_default = {"storageclass.kubernetes.io/is-default-class": "true"} if name == "fast" else {}
+    return StorageClass(
+        ObjectMeta(name, "", annotations=FrozenMap(is_default)),
+        "disks.example.com",
+        Rest({} if mode == "Immediate" else {"volumeBindingMode": mode}),  # defaults are implied
+    )
+
+
+def _pod_with_claim(name: str, claim: str) -> Pod:
+    volume_list = freeze([{"name": "data", "persistentVolumeClaim": {"claimName": claim}}])
+    return Pod(
+        ObjectMeta(name), PodSpec((Container("db", "db:1"),), rest=Rest({"volumes": volume_list}))
+    )
+
+
+def volumes() -> KubeConfig:
+    """Pods that wait for existing or provisioned volumes, which are attached to the pods' nodes."""
+    claim_spec = {"accessModes": [*READ_WRITE_ONCE], "resources": {"requests": {"storage": "1Gi"}}}
+    template = {"metadata": {"name": "data"}, "spec": claim_spec}
+    web = web_deployment().spec
+    numbered = StatefulSetSpec(
+        1,
+        LabelSelector(WEB),
+        web.template,
+        volume_claim_templates=(freeze(template),),
+        persistent_volume_claim_retention_policy=ClaimRetention("Delete", "Delete"),
+    )
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
+        objects=(
+            _storage_class("fast", "WaitForFirstConsumer"),
+            _storage_class("soon", "Immediate"),
+            _persistent_volume("large", 8 * GIB),
+            _persistent_volume("small", 2 * GIB),
+            _persistent_volume("tiny", GIB // 2),
+            _persistent_volume("read-only", GIB, ("ReadOnlyMany",)),
+            _claim("old", GIB, ""),
+            _claim("new", GIB, "soon"),
+            _pod_with_claim("old", "old"),
+            _pod_with_claim("new", "new"),
+            StatefulSet(ObjectMeta("web"), numbered),
+        ),
+        faults=_faults(cut_node=2, crash_node=2),
+        max_user_operations=8,
+        rare_user_operations=True,
+    )
+
+
+def delayed_volume_binding() -> KubeConfig:
+    """Claims that wait for their pods, one with a nodeName. The only free volume is in zone-a."""
+    in_zone_a = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-a"]}
+    disk = _persistent_volume("near", GIB)
+    rest = disk.spec.rest.set(
+        "nodeAffinity",
+        freeze({"required": {"nodeSelectorTerms": [{"matchExpressions": [in_zone_a]}]}}),
+    )
+    placed = _pod_with_claim("placed", "first")
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
+        objects=(
+            _storage_class("fast", "WaitForFirstConsumer"),
+            evolve(disk, spec=evolve(disk.spec, storage_class_name="fast", rest=rest)),
+            *(_claim(name, GIB, "fast") for name in ("first", "second", "third", "unused")),
+            evolve(placed, spec=evolve(placed.spec, node_name="n2")),
+            *(_pod_with_claim(name, name) for name in ("second", "third")),
+        ),
+        controllers=("scheduler", "persistentvolume-binder-controller", "attachdetach-controller"),
+        faults=_faults(refuse_write=3),
+        warm_up=0,
+    )
+
+
+def _job_with_exit_codes(spec: JobSpec, name: str, code: str, **pod: Any) -> Any:
+    """Return a Job whose containers exit with this code."""
+    job = batch_job(spec, name)
+    template = job.spec.template
+    metadata = evolve(template.metadata, annotations=FrozenMap({EXIT_CODES: code}))
+    template = evolve(template, metadata=metadata, spec=evolve(template.spec, **pod))
+    return evolve(job, spec=evolve(job.spec, template=template))
+
+
+def job_failures() -> KubeConfig:
+    """Jobs whose pods exceed the backoff limit, exit with a non-retriable code, or never finish."""
+    final = PodFailurePolicyRule("FailJob", OnExitCodes(values=(42,)))
+    disrupted = (OnPodCondition("DisruptionTarget"),)
+    evicted = PodFailurePolicyRule("Ignore", on_pod_conditions=disrupted)
+    policy = PodFailurePolicy((evicted, final))
+    late = JobSpec(active_deadline_seconds=100)
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
+        objects=(
+            _job_with_exit_codes(JobSpec(2, 2, backoff_limit=2), "fails", "1"),
+            _job_with_exit_codes(JobSpec(pod_failure_policy=policy), "final", "42"),
+            _job_with_exit_codes(late, "hangs", HANGS),
+            _job_with_exit_codes(JobSpec(1, 2), "again", "1 0", restart_policy="OnFailure"),
+        ),
+        controllers=JOB_CONTROLLERS,
+        warm_up=1,
+        faults=_faults(unwell_pod=4),
+        max_user_operations=6,
+        rare_user_operations=True,
+    )
+
+
+def indexed_jobs() -> KubeConfig:
+    """Indexed Jobs with failing indexes and a success policy, which are also suspended."""
+    skipped = PodFailurePolicyRule("FailIndex", OnExitCodes("NotIn", (1,)))
+    per_index = JobSpec(
+        2,
+        3,
+        completion_mode="Indexed",
+        backoff_limit_per_index=1,
+        max_failed_indexes=1,
+        pod_failure_policy=PodFailurePolicy((skipped,)),
+    )
+    with_success_policy = JobSpec(
+        2,
+        3,
+        completion_mode="Indexed",
+        success_policy=SuccessPolicy((SuccessPolicyRule("0,2", 1),)),
+        pod_replacement_policy="Failed",
+    )
+    first, second = (
+        _job_with_exit_codes(per_index, "each", "0"),
+        batch_job(with_success_policy, "some"),
+    )
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
+        objects=(first, second, _job_with_exit_codes(per_index, "none", "1")),
+        edits=tuple(evolve(job, spec=evolve(job.spec, suspend=True)) for job in (first, second)),
+        controllers=JOB_CONTROLLERS,
+        warm_up=1,
+        faults=_faults(unwell_pod=6),
+        max_user_operations=8,
+    )
+
+
+def cronjob_time_zones() -> KubeConfig:
+    """CronJobs in several time zones, on the night of a daylight saving time change."""
+    template = JobTemplate(spec=batch_job(JobSpec()).spec)
+
+    def cron(name: str, schedule: str, **more: Any) -> CronJob:
+        return CronJob(ObjectMeta(name), CronJobSpec(schedule, template, **more))
+
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(
+            cron("skipped", "*/10 2 * * *", time_zone="Europe/Berlin"),
+            cron("late", "5,20-50/15 3 * mar,apr sun", time_zone="Europe/Berlin"),
+            cron("replaced", "@every 90s", concurrency_policy="Replace"),
+            cron("brief", "*/5 * 1,29 mar 1-5", starting_deadline_seconds=60),
+        ),
+        begins="2026-03-29T00:45:00Z",
+        faults=_faults(crash_process=2, skew_clock=1),
+        max_user_operations=4,
+    )
+
+
+def update_strategies() -> KubeConfig:
+    """StatefulSet and DaemonSet with non-default updates: several pods at once, or with a surge."""
+    template = web_deployment().spec.template
+    two_at_a_time = StatefulSetUpdateStrategy(rolling_update=PartitionedUpdate(1, 2))
+    numbered = StatefulSetSpec(
+        3,
+        LabelSelector(WEB),
+        template,
+        pod_management_policy="Parallel",
+        update_strategy=two_at_a_time,
+        min_ready_seconds=15,
+        revision_history_limit=1,
+        ordinals=Ordinals(1),
+    )
+    log = FrozenMap({"app": "log"})
+    surge = DaemonSetUpdateStrategy(rolling_update=NodeByNode("50%", 0))
+    daemon = DaemonSetSpec(
+        LabelSelector(log),
+        pod_template(log, template.spec),
+        surge,
+        min_ready_seconds=15,
+        revision_history_limit=1,
+    )
+    n1, n2, n3 = (example_node(f"n{number}", "zone-a") for number in (1, 2, 3))
+    dedicated = NodeSpec(taints=(Taint("dedicated", "db", "NoSchedule"),))
+    all_at_once = evolve(numbered, update_strategy=StatefulSetUpdateStrategy("OnDelete"))
+    return KubeConfig(
+        nodes=(n1, n2, Node(n3.metadata, dedicated, n3.status)),
+        objects=(
+            StatefulSet(ObjectMeta("web"), numbered),
+            DaemonSet(ObjectMeta("log"), daemon),
+        ),
+        edits=(StatefulSet(ObjectMeta("web"), all_at_once),),
+        faults=_faults(unwell_pod=4),
+        max_user_operations=8,
+        rare_user_operations=True,
+        warm_up=6,
+    )
+
+
+def service_ip_allocation() -> KubeConfig:
+    """Services whose addresses are allocated and released, with API server crashes between
+    writes.
+    """
+
+    def service(name: str, **spec: Any) -> Service:
+        return Service(ObjectMeta(name), ServiceSpec(WEB, (ServicePort(80, 8080),), **spec))
+
+    return KubeConfig(
+        nodes=(),
+        objects=(),
+        edits=(
+            service("web"),
+            service("dns", cluster_ip="10.0.0.17"),
+            service("db", type="NodePort"),
+        ),
+        controllers=("address-repair", "endpointslice-controller"),
+        faults=_faults(crash_api_server=3),
+        gives_addresses=True,
+        max_user_operations=8,
+    )
+
+
+def apiserver_version_skew() -> KubeConfig:
+    """API servers of two releases that allocate addresses, with a very small watch window."""
+    return evolve(
+        service_ip_allocation(),
+        api_servers=2,
+        upgraded_api_servers=("api-2",),
+        watch_window=2,
+        faults=_faults(reconnect=4),
+    )
+
+
+def database_operator() -> KubeConfig:
+    """An operator that manages databases, which are scaled, deleted and recreated."""
+    return KubeConfig(
+        nodes=(),
+        objects=(database("db", 1, 1),),
+        edits=(database("db", 2, 1), database("db", 1, 2), database("other", 1, 1)),
+        controllers=("database-operator", "persistentvolume-binder"),
+        faults=_faults(crash_process=2),
+        max_user_operations=8,
+    )
+
+
+def pod_recreated_while_binding() -> KubeConfig:
+    """A pod that is deleted and recreated under the same name while it is being scheduled."""
+    pod = Pod(ObjectMeta("web"), web_deployment(1).spec.template.spec)
+    nodes = (example_node("n1", "zone-a"),)
+    return KubeConfig(
+        nodes,
+        objects=(pod,),
+        edits=(pod,),
+        controllers=("scheduler",),
+        faults=FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0)),
+        max_user_operations=40,
+        warm_up=0,
+    )
+
+
+def garbage_collection() -> KubeConfig:
+    """Owners and dependents that are created, changed and deleted, with only the garbage
+    collector.
+    """
+    dependents = [
+        with_owners(with_spec(web_replica_set(0, "b"), min_ready_seconds=n), a=1) for n in (0, 1)
+    ]
+    return KubeConfig(
+        nodes=(),
+        objects=(web_replica_set(0, "a"),),
+        edits=(*dependents, web_replica_set(0, "b")),
+        controllers=("garbage-collector",),
+        faults=_faults(),
+        rare_user_operations=True,
+        max_user_operations=16,
+    )
+
+
+def database_slow_termination() -> KubeConfig:
+    """A database whose pods run and terminate slowly, beside a pod without an owner."""
+    stranger = Pod(ObjectMeta("stranger"), web_deployment(1).spec.template.spec)
+    return evolve(
+        database_operator(),
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(database("db", 2, 1), stranger),
+        edits=(database("db", 1, 1),),
+        controllers=("database-operator", "scheduler"),
+    )
+
+
+def namespace_deletion() -> KubeConfig:
+    """Deletion of a namespace that has a custom resource and pods with different grace periods."""
+    version = {"name": "v1", "served": True, "storage": True}
+    definition = {
+        "group": "example.com",
+        "scope": "Namespaced",
+        "names": {"kind": "Database", "plural": "databases"},
+        "versions": [version | {"schema": {"openAPIV3Schema": {"type": "object"}}}],
+    }
+    spec = evolve(web_deployment(1).spec.template.spec, node_name=NodeName("n1"))
+    pods = (
+        Pod(ObjectMeta(name, "shop"), evolve(spec, termination_grace_period_seconds=grace))
+        for name, grace in (("a", 5), ("b", 30))
+    )
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(
+            Namespace(ObjectMeta("shop", "")),
+            build_object("CustomResourceDefinition", "databases.example.com", spec=definition),
+            with_metadata(database("db", 1, 1), namespace="shop"),
+            *pods,
+        ),
+        controllers=("namespace-controller", "reader"),
+        faults=_faults(),
+        max_user_operations=1,
+    )
+
+
+OPTIONAL_CONTROLLER_VARIANTS: Mapping[str, KubeConfig] = {
+    make.__name__: make()
+    for make in (
+        volumes,
+        delayed_volume_binding,
+        job_failures,
+        indexed_jobs,
+        cronjob_time_zones,
+        update_strategies,
+        service_ip_allocation,
+        apiserver_version_skew,
+        database_operator,
+        pod_recreated_while_binding,
+        garbage_collection,
+        database_slow_termination,
+        namespace_deletion,
+    )
+}
+"""The variants, by name."""

@@ -1,0 +1,221 @@
+"""Restrictions on a run: start converged, which faults, and which user operations.
+
+``hunt``, ``check``, the pytest options and the Hypothesis machines share them. They become part of
+the model's configuration, so every driver obeys them and a trace records them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.models import custom_faults
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.variants.convergence import rounds_to_converge
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.faults import fault_label as fault_label
+from wavetank.model.faults import snake_case
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Model
+from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.model.values import frozen
+
+COMMON_OPERATIONS = {
+    "scale": "scale",
+    "rollout": "roll_out",
+    "apply": "apply",
+    "delete_object": "delete_object",
+    "delete_pod": "delete_pod",
+    "cordon": "cordon",
+    "uncordon": "uncordon",
+    "drain": "drain",
+    "remove_node": "remove_node",
+    "add_node": "add_node",
+    "patch": "patch_object",
+    "delete_matching": "delete_matching",
+}
+RARE_OPERATIONS = {
+    "rollback": "roll_back",
+    "taint_node": "taint_node",
+    "untaint_node": "untaint_node",
+    "label_node": "label_node",
+    "remove_labels": "take_labels",
+    "delete_with_policy": "delete_with",
+    "change_load": "put_load",
+    "switch_off_node": "switch_off",
+}
+USER_OPERATIONS = COMMON_OPERATIONS | RARE_OPERATIONS
+"""The action name of each user operation. The rare ones happen only if they are named."""
+
+MAX_COUNT = 1000
+"""Largest limit on a fault or on user operations."""
+
+CUSTOM_FAULT_LIMIT = 1
+"""How often a user's own fault may happen in a run, unless the faults are listed."""
+
+
+def fault_labels(layer: Model[Any]) -> list[str]:
+    """Return the names of a model's faults, sorted."""
+    return sorted({fault_label(row.fault) for row in layer.rules if row.fault})
+
+
+def fault_named(layer: Model[Any], name: str) -> str:
+    """Return the fault budget that ``name`` means. Raises ``BadInput`` if there is none.
+
+    The name of the budget and the name of any action that uses it are accepted.
+    """
+    rows = [(row.name, row.fault) for row in layer.rules if row.fault]
+    known = {snake_case(action): fault for action, fault in rows}
+    known |= {
+        label: fault for _, fault in rows for label in (snake_case(fault), fault_label(fault))
+    }
+    if (fault := known.get(snake_case(str(name)))) is None:
+        raise BadInput(
+            f"unknown fault {truncate_name(str(name))!r} in the {layer.name} model"
+            f"{did_you_mean(snake_case(str(name)), known)}; "
+            f"choose from: {', '.join(fault_labels(layer)) or 'none'}"
+        )
+    return fault
+
+
+def operation_named(name: str) -> str:
+    """Return the action name of a user operation. Raises ``BadInput`` if there is none."""
+    known = {action: action for action in USER_OPERATIONS.values()} | USER_OPERATIONS
+    if (action := known.get(snake_case(str(name)))) is None:
+        raise BadInput(
+            f"unknown user operation {truncate_name(str(name))!r}{did_you_mean(str(name), known)}; "
+            f"choose from: {', '.join(USER_OPERATIONS)}"
+        )
+    return action
+
+
+def parse_fault_limits(text: str) -> dict[str, int]:
+    """Parse ``crash_node=2,cut_node`` or ``none``. A fault without a count may happen once."""
+    limits = {}
+    for part in parse_names(text):
+        name, equals, count = (each.strip() for each in part.partition("="))
+        if equals and not (count.isascii() and count.isdigit() and len(count) < 10):
+            raise BadInput(f"fault {truncate_name(part)!r}: expected a count, as in {name}=2")
+        limits[name] = int(count or 1)
+    return limits
+
+
+def parse_names(text: str) -> tuple[str, ...]:
+    """Parse a comma-separated list; ``none`` is the empty list."""
+    parts = () if text.strip() == "none" else text.split(",")
+    return tuple(filter(None, map(str.strip, parts)))
+
+
+def cluster_config(config: Any) -> KubeConfig | None:
+    """Return the Kubernetes part of a configuration, or None if the model has no cluster."""
+    part = getattr(config, "kube", config)
+    return part if isinstance(part, KubeConfig) else None
+
+
+def with_cluster_config(config: Any, **changes: Any) -> Any:
+    """Return the configuration with fields of its Kubernetes part changed."""
+    if isinstance(config, KubeConfig):
+        return evolve(config, **changes)
+    return evolve(config, kube=evolve(config.kube, **changes))
+
+
+def fault_owner(layer: Model[Any], config: Any, fault: str) -> str:
+    """Return the field of ``config`` that holds a fault's budget; "" for ``config`` itself."""
+    if hasattr(config, "faults"):
+        return ""
+    of_raft = any(row.fault == fault and row.name.startswith("raft.") for row in layer.rules)
+    return "kube" if hasattr(config, "kube") and not of_raft else "raft"
+
+
+def fault_limits(config: Any) -> dict[str, int]:
+    """Return the faults that may happen in a configuration, by label, with their limits."""
+    parts = (config, getattr(config, "kube", None), getattr(config, "raft", None))
+    budgets = (item for part in parts for item in getattr(part, "faults", {}).items())
+    return {fault_label(fault): count for fault, count in budgets if count}
+
+
+@frozen
+class Restrictions:
+    """Limits on what happens in a run. None leaves the configuration's own setting.
+
+    - ``start_converged``: begin with all pods ready.
+    - ``faults``: the maximum count of each fault per run. Faults that are not named never happen,
+      and healthy nodes do not miss their heartbeats.
+    - ``user_operations``: the operations that users may perform, such as ``rollout``.
+    - ``max_user_operations``: the maximum number of them per run.
+    """
+
+    start_converged: bool = False
+    faults: Mapping[str, int] | None = None
+    user_operations: Iterable[str] | None = None
+    max_user_operations: int | None = None
+
+    @keyword_aliases(layer="model")
+    def apply(self, model: Model[Any], config: Any, custom_limit: int = CUSTOM_FAULT_LIMIT) -> Any:
+        """Return ``config`` under these restrictions. Raises ``BadInput``.
+
+        Without ``faults``, a user's own fault that ``config`` does not name gets ``custom_limit``.
+        """
+        if self.faults is not None:
+            config = _with_faults(model, config, self.faults)
+            if cluster_config(config) is not None:
+                config = with_cluster_config(config, timely_heartbeats=True)
+        else:
+            config = _with_custom_faults(model, config, custom_limit)
+        changes: dict[str, Any] = {}
+        if self.max_user_operations is not None:
+            changes["wishes"] = _count("max_user_operations", self.max_user_operations)
+        if self.user_operations is not None:
+            names = self.user_operations
+            names = parse_names(names) if isinstance(names, str) else names
+            actions = tuple(sorted(set(map(operation_named, names))))
+            changes["user_operations"] = actions
+            if not set(RARE_OPERATIONS.values()).isdisjoint(actions):
+                changes["rare_wishes"] = True
+        if not changes and not self.start_converged:
+            return config
+        if cluster_config(config) is None:
+            what = "user operations" if changes else "pods to converge"
+            raise BadInput(f"the {model.name} model has no {what}; use kube, network or full")
+        config = with_cluster_config(config, **changes)
+        if self.start_converged:
+            cold = with_cluster_config(config, warm_up=0)
+            config = with_cluster_config(config, warm_up=rounds_to_converge(model, cold))
+        return config
+
+
+UNRESTRICTED = Restrictions()
+
+
+def _count(name: str, value: Any) -> int:
+    if type(value) is not int or not 0 <= value <= MAX_COUNT:
+        raise BadInput(f"{name}={value!r}: expected a number from 0 to {MAX_COUNT}")
+    return value
+
+
+def _with_custom_faults(layer: Model[Any], config: Any, limit: int) -> Any:
+    """Give the user's own faults a default limit, unless the configuration has no faults."""
+    names = custom_faults(layer)
+    if not names or not fault_limits(config):
+        return config
+    part = getattr(config, "kube", config)
+    part = evolve(part, faults=FrozenMap({**dict.fromkeys(names, limit), **part.faults}))
+    return evolve(config, kube=part) if hasattr(config, "kube") else part
+
+
+def _with_faults(layer: Model[Any], config: Any, limits: Mapping[str, int]) -> Any:
+    if not isinstance(limits, Mapping):
+        raise BadInput('faults: expected a maximum for each fault, as in {"crash_node": 1}')
+    wanted = {fault_named(layer, name): _count(name, count) for name, count in limits.items()}
+
+    def limited(part: Any, field: str) -> Any:
+        own = {f: n for f, n in wanted.items() if fault_owner(layer, config, f) == field}
+        custom = custom_faults(layer) if field != "raft" else ()
+        return evolve(part, faults=FrozenMap(dict.fromkeys((*part.faults, *custom), 0) | own))
+
+    if hasattr(config, "faults"):
+        return limited(config, "")
+    fields = [field for field in ("kube", "raft") if hasattr(config, field)]
+    return evolve(config, **{field: limited(getattr(config, field), field) for field in fields})

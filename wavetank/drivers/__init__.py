@@ -1,1 +1,0 @@
-"""Drivers: strategies for choosing the next action. All share the models and the trace format."""

@@ -1,0 +1,82 @@
+"""Which volumes of the input are mounted without being attached, so that pods can share them.
+
+A CSIDriver's ``attachRequired`` decides. Without one, the driver's or the class's name does.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.placeholders import PLACEHOLDER_PROVISIONER
+from wavetank.manifests.releases import releases_of
+from wavetank.model.api.attachment import NOT_ATTACHED, is_attachable
+from wavetank.model.api.carried import text_of, within
+from wavetank.model.api.claims import BY_HAND, DEFAULT_CLASS, class_name
+from wavetank.model.api.storage import PersistentVolumeClaim
+
+UNATTACHED_STORAGE = re.compile(
+    r"^(?!.*(iscsi|nvmeof|longhorn|rbd|profile))"
+    r".*(local|host-?path|lvm|zfs|nfs|efs|file|smb|cifs|cephfs|fuse|s3)"
+)
+"""Matches the names of network file systems, and of local disks, which keep pods on one node."""
+
+_BLOCK_STORAGE = re.compile(r"longhorn|rbd|block|iscsi|\bebs|\b(gp|io)\d|rwo|managed|cinder|disk")
+
+
+def is_storage_known(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
+    """Return whether the input has the claim's volume or class, or the class's name tells."""
+    sources, releases = _sources(manifests, claim), releases_of(manifests)
+    if class_name(claim) is None:  # a default class counts only in the claim's own cluster
+        sources = [each for each in sources if not releases.may_be_alternatives(each, claim)]
+    return bool(sources or _BLOCK_STORAGE.search(class_name(claim) or ""))
+
+
+def _attaches(manifests: Manifests, driver: str) -> bool:
+    for each in manifests.of_kind("CSIDriver"):
+        if each.metadata.name == driver:
+            return each.spec.rest.get("attachRequired") is not False
+    return not UNATTACHED_STORAGE.search(driver)
+
+
+def _is_attached(manifests: Manifests, obj: Any) -> bool:
+    """Return whether a volume, or the volumes of a class, have to be attached."""
+    if obj.kind == "StorageClass":
+        is_unknown = obj.provisioner in (PLACEHOLDER_PROVISIONER, BY_HAND)
+        return _attaches(manifests, obj.metadata.name if is_unknown else obj.provisioner)
+    driver = text_of(within(obj.spec.rest, "csi"), "driver")
+    return is_attachable(obj) and _attaches(manifests, driver)
+
+
+def _sources(manifests: Manifests, claim: PersistentVolumeClaim) -> list[Any]:
+    wanted, bound = class_name(claim), claim.spec.rest.get("volumeName")
+    return [
+        each
+        for each in manifests.of_kind("PersistentVolume")
+        if (each.metadata.name == bound if bound else wanted == (class_name(each) or ""))
+    ] or [
+        each
+        for each in manifests.of_kind("StorageClass")
+        if each.metadata.name == wanted
+        or (wanted is None and each.metadata.annotations.get(DEFAULT_CLASS) == "true")
+    ]
+
+
+def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
+    """Return whether the claim's volume may have to be attached to one node at a time."""
+    wanted, bound = class_name(claim), claim.spec.rest.get("volumeName")
+    sources = _sources(manifests, claim)
+    if not sources:  # nothing is known of an absent volume without a class
+        return bool(wanted or not bound) and _attaches(manifests, wanted or "")
+    return any(_is_attached(manifests, each) for each in sources)
+
+
+def mark_if_unattached(manifests: Manifests, obj: Any) -> Any:
+    """Annotate a StorageClass or a volume that needs no attachment, for the model."""
+    if obj.kind not in ("StorageClass", "PersistentVolume") or _is_attached(manifests, obj):
+        return obj
+    annotations = obj.metadata.annotations.set(NOT_ATTACHED, "true")
+    return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))

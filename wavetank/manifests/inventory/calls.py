@@ -1,0 +1,261 @@
+"""Calls between workloads: the addresses in their environment, commands and mounted ConfigMaps.
+
+Addresses in Secrets are kept apart, so that their values cannot reach a message.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from difflib import SequenceMatcher
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.addresses import (
+    Address,
+    in_command,
+    in_setting,
+    in_text,
+    split_commands,
+)
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
+from wavetank.model.api.config import Secret
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.pod import Container, Pod
+from wavetank.model.kubelet.references import in_volumes
+from wavetank.model.same import once
+from wavetank.model.services.resolver import DOMAIN, is_host_alias
+
+MAX_TEXT = 100_000
+"""The characters of one value or script that are searched."""
+
+_VARIABLE = re.compile(r"\$\((\w+)\)|\$\{(\w+)(?::?-([^{}$]{0,200}))?\}|\$(\w+)")
+_ASSIGNMENT = re.compile(r"""(?m)(?:^|[;\s])(\w+)=["']?([^\s;"']*)""")
+_OWN_NAMESPACE = re.compile(r"\$\(\s*(?:cat|<)\s*[\w/.]+/serviceaccount/namespace\s*\)")
+_WAITS = re.compile(r"\b(until|while)\s|wait[-_]?(for|4x)|dockerize|kubectl.{0,80}\s(wait|rollout)")
+_ONLY_WRITES = re.compile(r"^(echo|printf|sed|yq|jq) |\bcert(s|gen|ificates?)?\b|openssl|cfssl")
+"""Matches a program that puts an address into a file or a certificate, and does not call it."""
+_GIVES_UP = re.compile(r"\|\|\s*(true|:|echo)|\bexit 0|\s-l[te]\s")
+_LOCAL = re.compile(r"localhost|kubernetes(\.default(\.svc.*)?)?|true|false|none|null")
+
+
+class Call(NamedTuple):
+    """An address that a workload is configured to call.
+
+    - ``caller``, ``container``: the workload, and the container that has the address.
+    - ``where``: the setting, for messages, such as ``variable API_URL``.
+    - ``field_path``: the field within the caller's object.
+    - ``blocks``: an init container waits for the address, so the pod cannot start without it.
+    - ``in_file``: it is in a mounted file, of which the program may use only a part.
+    - ``port_source``: ``where`` and ``field_path`` of the port, if a separate variable sets it.
+    """
+
+    caller: Workload
+    container: Container
+    address: Address
+    where: str
+    field_path: str
+    blocks: bool = False
+    in_file: bool = False
+    port_source: tuple[str, str] | None = None
+    names: tuple[str, ...] = ()  # of the variable, file or container that ``where`` describes
+
+    @property
+    def is_imported(self) -> bool:
+        """Whether it comes with a whole ConfigMap, which may be meant for other workloads too."""
+        return self.in_file or ".envFrom[" in self.field_path
+
+
+def template_pod(workload: Workload) -> Pod:
+    """Return a pod with the workload's name, labels and spec."""
+    labels = workload.labels
+    if workload.kind == "Job":
+        labels = labels.update(dict.fromkeys(_JOB_NAME_LABELS, workload.name))
+    return Pod(ObjectMeta(workload.name, workload.namespace, labels=labels), workload.spec)
+
+
+_JOB_NAME_LABELS = ("job-name", "batch.kubernetes.io/job-name")
+
+
+def pod_spec_path(workload: Workload) -> str:
+    """Return the path of the pod spec within the workload's object."""
+    paths = {"Pod": "spec", "CronJob": "spec.jobTemplate.spec.template.spec"}
+    return paths.get(workload.kind, "spec.template.spec")
+
+
+@once
+def all_calls(manifests: Manifests) -> tuple[Call, ...]:
+    """Return the calls of all workloads, one for each caller and address."""
+    found: dict[tuple[str, str], Call] = {}
+    for workload in all_pod_sources(manifests):
+        pod = template_pod(workload)
+        is_idle = not workload.replicas and workload.kind != "DaemonSet"
+        for call in () if is_idle else _calls_of(manifests, workload):
+            host = re.sub(r"\.svc\.(?!$).*[^.]", f".svc.{DOMAIN}", call.address.host.lower())
+            call = call._replace(address=call.address._replace(host=host))
+            key = workload.title, str(call.address)
+            if _LOCAL.fullmatch(host) or is_host_alias(pod, host):
+                continue
+            if key not in found or call.blocks > found[key].blocks:
+                found[key] = call
+    return tuple(found.values())
+
+
+def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
+    spec = workload.spec
+    for field, group in (("containers", spec.containers), ("initContainers", spec.init_containers)):
+        for number, container in enumerate(group):
+            path = f"{pod_spec_path(workload)}.{field}[{number}]"
+            is_init = field == "initContainers" and container.restart_policy != "Always"
+            yield from _in_container(manifests, workload, container, path, is_init)
+    for name, config_map, text in mounted_files(manifests, workload):
+        where, path = f"{name} of {config_map}", f"{pod_spec_path(workload)}.volumes"
+        for address in _in_file(text):
+            address = Address(address.host) if address.is_implied else address
+            yield Call(
+                workload,
+                spec.containers[0],
+                address,
+                where,
+                path,
+                in_file=True,
+                names=(name, config_map),
+            )
+
+
+@lru_cache(maxsize=256)
+def _in_file(text: str) -> tuple[Address, ...]:
+    return tuple(in_text(text, bare=False))
+
+
+def texts_of(secret: Secret) -> dict[str, str]:
+    """Return the decoded values of a Secret."""
+    found = {}
+    for key, value in secret.data.items():
+        with suppress(ValueError):
+            found[key] = b64decode(value).decode()
+    return found
+
+
+def calls_in_secrets(manifests: Manifests) -> Iterator[Call]:
+    """Yield the addresses in mounted Secrets. They must not be printed."""
+    secrets = {f"Secret {key_of(e)}": texts_of(e) for e in manifests.of_kind("Secret")}
+    for workload in all_pod_sources(manifests):
+        container, path = workload.spec.containers[0], f"{pod_spec_path(workload)}.volumes"
+        for each in dict.fromkeys(in_volumes(template_pod(workload))):
+            files = secrets.get(each.name) or {}
+            for name in each.entries or files:
+                for address in in_text((files.get(name) or "")[:MAX_TEXT], bare=False):
+                    yield Call(
+                        workload, container, address, f"{name} of {each.name}", path, in_file=True
+                    )
+
+
+def mounted_files(manifests: Manifests, workload: Workload) -> Iterator[tuple[str, str, str]]:
+    """Yield (key, ConfigMap, text without comments) for each mounted file, except JSON data."""
+    for reference in dict.fromkeys(in_volumes(template_pod(workload))):
+        files = _config_maps(manifests).get(reference.key, {})
+        for name in (reference.entries or files) if reference.kind == "ConfigMap" else ():
+            text = files.get(name, "")[:MAX_TEXT] if not name.endswith(".json") else ""
+            yield name, reference.name, re.sub(r"(?m)(^|\s)(#|//|;).*", "", text)
+
+
+def _in_container(
+    manifests: Manifests, workload: Workload, container: Container, path: str, is_init: bool
+) -> Iterator[Call]:
+    variables, fields = _environment(manifests, workload, container)
+    for name in variables:
+        blocks = is_init and name.startswith("WAIT_")
+        for address in in_setting(name, variables):
+            at = f"{path}.{fields[name]}"
+            call = Call(workload, container, address, f"variable {name}", at, blocks, names=(name,))
+            if port := _port_variable(name, address, variables):
+                where = f"variables {name} and {port}"
+                call = call._replace(port_source=(where, f"{path}.{fields[port]}"))
+            yield call
+    script = script_of(manifests, workload, container)
+    commands = list(split_commands(script))
+    is_client = len(commands) == 1 and not _ONLY_WRITES.search(
+        f"{' '.join(commands[0][:1])} {container.name} {container.image}"
+    )
+    blocks = is_init and (is_client or waits(container, script))
+    where = f"{'init ' * is_init}container {container.name}"
+    path += ".args" if container.rest.get("args") else ".command"
+    for words in commands:
+        yield from (
+            Call(workload, container, a, where, path, blocks, names=(container.name,))
+            for a in in_command(words)
+        )
+
+
+def _port_variable(name: str, address: Address, variables: Mapping[str, str]) -> str:
+    """Return the variable that gives its port to the address in variable ``name``, or ""."""
+    if not address.port or address.is_implied or f":{address.port}" in variables[name]:
+        return ""
+    ports = [k for k, v in variables.items() if "port" in k.lower() and v == str(address.port)]
+    return max(ports, key=lambda each: SequenceMatcher(None, each, name).ratio(), default="")
+
+
+def waits(container: Container, script: str) -> bool:
+    """Return whether a container's script waits for something, and never succeeds without it."""
+    return bool(_WAITS.search(f"{container.image} {script}")) and not _GIVES_UP.search(script)
+
+
+def script_of(manifests: Manifests, workload: Workload, container: Container) -> str:
+    """Return a container's command and arguments as one text, with known variables expanded."""
+    words: Any = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
+    is_shell = len(words) > 2 and words[0].endswith("sh") and re.fullmatch(r"-\w*c\w*", words[1])
+    script = " ".join(words[2:] if is_shell else words)[:MAX_TEXT]
+    if "$" not in script:
+        return script
+    script = _OWN_NAMESPACE.sub(workload.namespace, script)
+    variables = _environment(manifests, workload, container)[0]
+    assigned = _ASSIGNMENT.findall(script)
+    times = Counter(name for name, _ in assigned)
+    for name, value in assigned:
+        is_constant = value and times[name] == 1
+        variables[name] = _expand(value, variables) if is_constant else "$?"
+    return _expand(script, variables)
+
+
+def _expand(text: str, variables: Mapping[str, str]) -> str:
+    def value(found: re.Match[str]) -> str:
+        known = variables.get(found[1] or found[2] or found[4], found[3] or found[0])
+        return known if len(known) < 1_000 else "$?"
+
+    return _VARIABLE.sub(value, text)[:MAX_TEXT]
+
+
+@once
+def _config_maps(manifests: Manifests) -> dict[str, Mapping[str, str]]:
+    return {key_of(each): each.data for each in manifests.of_kind("ConfigMap")}
+
+
+def _environment(
+    manifests: Manifests, workload: Workload, container: Container
+) -> tuple[dict[str, str], dict[str, str]]:
+    """Return a container's variables, and the field that sets each. ``$?`` is an unknown value."""
+
+    def data(reference: Any) -> Mapping[str, str]:
+        return _config_maps(manifests).get(f"{workload.namespace}/{reference.get('name')}", {})
+
+    values, fields = {}, {}
+    given: Any = container.rest
+    for number, source in enumerate(given.get("envFrom") or ()):
+        for key, value in data(source.get("configMapRef") or {}).items():
+            name = f"{source.get('prefix') or ''}{key}"
+            values[name], fields[name] = value[:MAX_TEXT], f"envFrom[{number}]"
+    for number, variable in enumerate(given.get("env") or ()):
+        source, value = variable.get("valueFrom") or {}, "$?"
+        if not source:
+            value = _expand(variable.get("value") or "", values)
+        elif reference := source.get("configMapKeyRef"):
+            value = data(reference).get(reference.get("key"), value)[:MAX_TEXT]
+        elif (source.get("fieldRef") or {}).get("fieldPath") == "metadata.namespace":
+            value = workload.namespace
+        values[variable["name"]], fields[variable["name"]] = value, f"env[{number}]"
+    return values, fields

@@ -1,0 +1,148 @@
+"""Builds a configuration of the ``kube`` model from manifests, for check, hunt and serve."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from wavetank.core.support.errors import BadInput
+from wavetank.invariants.plurals import format_count
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.attachments import mark_if_unattached
+from wavetank.manifests.inventory.devices import device_objects
+from wavetank.manifests.inventory.failing_containers import failing_images
+from wavetank.manifests.inventory.installation import (
+    as_initial_object,
+    as_installed,
+    is_initial_object,
+)
+from wavetank.manifests.inventory.kinds import (
+    SIMULATED_KINDS,
+    describe_unchecked_input,
+    list_skipped_workloads,
+)
+from wavetank.manifests.inventory.nodes import (
+    build_scheduler_configs,
+    describe_generated_nodes,
+    get_or_generate_nodes,
+)
+from wavetank.manifests.inventory.placeholders import (
+    find_external_dependencies,
+    generate_pod_classes,
+    generate_storage_classes,
+    next_image,
+)
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of, workloads_of
+from wavetank.manifests.repository.one_cluster import read_rendered
+from wavetank.manifests.spec_changes import generate_versions
+from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.values import frozen
+
+MAX_SIMULATED_PODS = 3_000
+"""The most pods that are simulated. The cost of a step grows with the size of the state."""
+
+
+def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
+    """Return the configuration for the manifests, and whether its nodes are generated."""
+    nodes = get_or_generate_nodes(manifests)
+    scaled = {kind_and_key_of(each.template_of): each.as_scaled for each in workloads_of(manifests)}
+    objects = [
+        as_initial_object(scaled.get(kind_and_key_of(o), o))
+        for o in filter(is_initial_object, manifests.objects)
+        if o.kind not in DEVICE_KINDS
+    ]
+    objects += map(as_initial_object, device_objects(manifests, nodes))
+    objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
+    objects = [*generate_pod_classes(manifests), *objects, *generate_storage_classes(manifests)]
+    images = sorted(
+        {
+            container.image
+            for kind in ("Deployment", "StatefulSet", "DaemonSet")
+            for workload in manifests.of_kind(kind)
+            for container in workload.spec.template.spec.containers
+        }
+    )
+    new = tuple(map(next_image, images))
+    bad = tuple(f"{image}-bad" for image in images)
+    config = KubeConfig(
+        schedulers=build_scheduler_configs(manifests),
+        nodes=nodes,
+        objects=tuple(mark_if_unattached(manifests, each) for each in objects),
+        edits=tuple(generate_versions(manifests.objects)),
+        images=(*new, *bad, *images),
+        bad_images=(*bad, *sorted(failing_images(manifests))),
+        extra_controllers=(CORDON_TAINT.name,) if _honours_taints(manifests) else (),
+        granted=find_external_dependencies(manifests.objects),
+    )
+    return config, not manifests.of_kind("Node")
+
+
+def _honours_taints(manifests: Manifests) -> bool:
+    """Return whether a topology spread honours taints. No other rule needs the cordon taint."""
+    return any(
+        spread.node_taints_policy == "Honor"
+        for workload in all_pod_sources(manifests)
+        for spread in workload.spec.topology_spread_constraints
+    )
+
+
+@frozen
+class ManifestModel:
+    """A ``kube`` configuration built from manifests.
+
+    ``made_up`` and ``left_out`` are messages about what was generated and what is not simulated.
+    """
+
+    config: KubeConfig
+    made_up: tuple[str, ...] = ()
+    left_out: tuple[str, ...] = ()
+
+
+def load_manifest_model(
+    paths: Sequence[str], read: Callable[[Sequence[str]], Manifests] | None = None
+) -> ManifestModel:
+    """Read manifests and build their configuration. ``read`` replaces the reader.
+
+    Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
+    """
+    manifests = as_installed(read_rendered(paths)) if read is None else read(paths)
+    config, made_up = build_kube_config(manifests)
+    why = describe_excess_pods(manifests)
+    if why:
+        raise BadInput(f"{', '.join(paths)}: {why}")
+    unseen = list_skipped_workloads(manifests, SIMULATED_KINDS)
+    unknown = sorted(f"{kind} ({number})" for kind, number in manifests.skipped.items())
+    only = describe_unchecked_input(manifests)
+    return ManifestModel(
+        config,
+        made_up=(describe_generated_nodes(config.nodes),) if made_up else (),
+        left_out=(
+            *((describe_unsimulated_kinds(unseen),) if unseen else ()),
+            *((_describe_unknown_kinds(unknown),) if unknown else ()),
+            *((f"the input has only kinds that are not simulated: {only}",) if only else ()),
+        ),
+    )
+
+
+load_manifest_world = load_manifest_model
+
+
+def describe_unsimulated_kinds(unseen: Sequence[str]) -> str:
+    """Return the message for workload kinds that the model has no controller for."""
+    return f"not simulated (the model has no controller for these kinds): {', '.join(unseen)}"
+
+
+def _describe_unknown_kinds(unknown: Sequence[str]) -> str:
+    return f"not simulated (unknown kinds): {', '.join(unknown)}"
+
+
+def describe_excess_pods(manifests: Manifests) -> str:
+    """Return a message if the manifests want more pods than are simulated, else ""."""
+    pods = sum(each.replicas for each in workloads_of(manifests) if each.kind in SIMULATED_KINDS)
+    if pods > MAX_SIMULATED_PODS:
+        return (
+            f"not simulated: the manifests need {format_count(pods, 'pod')}, and the limit is "
+            f"{MAX_SIMULATED_PODS:,}; lower the replica counts"
+        )
+    return ""

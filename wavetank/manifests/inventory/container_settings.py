@@ -1,0 +1,85 @@
+"""A container's command line and environment, as far as the input shows them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Container
+from wavetank.model.same import once
+
+_DATABASE_IMAGES = re.compile(
+    r"(redis|valkey|keydb|postgres(ql)?|timescaledb|postgis|mysql|mariadb|percona|mongo(db)?|etcd"
+    r"|couchdb|cassandra|clickhouse|influxdb\d?|neo4j|rabbitmq|zookeeper|mssql)(-(?!exporter).+)?"
+)
+"""Matches the images of programs whose replicas share no data unless they are configured to."""
+
+
+def pod_spec_path(workload: Workload) -> str:
+    """Return the path of the pod spec in the workload's manifest."""
+    paths = {"Pod": "spec", "CronJob": "spec.jobTemplate.spec.template.spec"}
+    return paths.get(workload.kind, "spec.template.spec")
+
+
+def containers_of(workload: Workload) -> Iterator[tuple[str, Container]]:
+    """Yield (field path, container) for the init containers, then for the others."""
+    spec, path = workload.spec, pod_spec_path(workload)
+    for field, some in (("initContainers", spec.init_containers), ("containers", spec.containers)):
+        yield from ((f"{path}.{field}[{nth}]", each) for nth, each in enumerate(some))
+
+
+def concurrent_containers_of(workload: Workload) -> Iterator[tuple[str, Container]]:
+    """Like :func:`containers_of`, without the init containers that end before the others start."""
+    for path, each in containers_of(workload):
+        if each.restart_policy == "Always" or "initContainers" not in path:
+            yield path, each
+
+
+def command_line_of(container: Container) -> str:
+    """Return the container's command and arguments, joined by spaces."""
+    fields = container.rest
+    return " ".join(map(str, (*(fields.get("command") or ()), *(fields.get("args") or ()))))
+
+
+def image_name_of(container: Container) -> str:
+    """Return the image without registry, repository and tag: ``redis`` for ``bitnami/redis:7``."""
+    return container.image.partition("@")[0].rpartition("/")[2].partition(":")[0]
+
+
+def is_database(container: Container) -> bool:
+    """Return whether the container's image is that of a well-known database or broker."""
+    return _DATABASE_IMAGES.fullmatch(image_name_of(container)) is not None
+
+
+def may_be_database(container: Container) -> bool:
+    """Like :func:`is_database`, but a name like ``orders-db`` or a server's variables suffice."""
+    word = re.split("[-_]", image_name_of(container))[-1]
+    variables = (each["name"] for each in container.rest.get("env") or ())
+    return bool(
+        is_database(container)
+        or word in ("db", "database")
+        or _DATABASE_IMAGES.fullmatch(word)
+        or any(re.match("MONGO_INITDB_|POSTGRES_INITDB_|PGDATA$", name) for name in variables)
+    )
+
+
+def environment_of(manifests: Manifests, namespace: str, container: Container) -> dict[str, str]:
+    """Return the variables with a literal value or one from a ConfigMap. Secrets are not read."""
+    config_maps, found = _config_maps(manifests), dict[str, str]()
+    for source in container.rest.get("envFrom") or ():
+        data = config_maps.get(f"{namespace}/{(source.get('configMapRef') or {}).get('name')}", {})
+        found |= {source.get("prefix", "") + name: value for name, value in data.items()}
+    for variable in container.rest.get("env") or ():
+        reference = (variable.get("valueFrom") or {}).get("configMapKeyRef") or {}
+        data = config_maps.get(f"{namespace}/{reference.get('name')}", {})
+        found[variable["name"]] = str(variable.get("value") or data.get(reference.get("key"), ""))
+    return found
+
+
+@once
+def _config_maps(manifests: Manifests) -> dict[str, Any]:
+    return {key_of(each): each.data for each in manifests.of_kind("ConfigMap")}

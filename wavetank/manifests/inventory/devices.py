@@ -1,0 +1,228 @@
+"""Device claims (DRA) of the input, for simulations and for the feasibility solver.
+
+A simulation gets the objects that the input leaves to its cluster. The solver knows only amounts,
+so each set of devices that a request may get becomes a resource of the nodes.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.invariants.feasibility import PodGroup
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import all_pod_sources, pod_of
+from wavetank.model.api.devices import (
+    DEVICE_KINDS,
+    DeviceClass,
+    ResourceClaim,
+    ResourceClaimTemplate,
+    ResourceSlice,
+    claim_references,
+)
+from wavetank.model.api.meta import ObjectMeta, Unread, controller_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import is_terminal
+from wavetank.model.api.wire import freeze
+from wavetank.model.same import once
+from wavetank.model.scheduler.devices import Devices, Reference, devices_of, references_of
+
+MAX_GENERATED_DEVICES = 128
+"""The most devices of one class on a generated node, which is the limit of one ResourceSlice."""
+
+UNLIMITED = 1_000_000
+
+
+@once
+def claimed(manifests: Manifests) -> tuple[Reference, ...]:
+    """Return the claims and templates that the input's pods refer to."""
+    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
+    having = (pod for pod in pods if pod.spec.rest.get("resourceClaims"))
+    return tuple(sorted({each for pod in having for each in references_of(pod)}))
+
+
+def has_known_devices(manifests: Manifests) -> bool:
+    """Return whether the input has both nodes and the ResourceSlices with their devices."""
+    return bool(manifests.of_kind(ResourceSlice.kind) and manifests.of_kind(Node.kind))
+
+
+@once
+def given_devices(manifests: Manifests) -> Devices:
+    """Return the DRA objects of the input."""
+    return devices_of(obj for kind in DEVICE_KINDS for obj in manifests.of_kind(kind))
+
+
+def classes_of(devices: Devices, reference: Reference) -> list[Any]:
+    """Return the names of the classes that a claim or template requests."""
+    return [each["deviceClassName"] for ways in devices.requests(reference) for each in ways]
+
+
+def device_objects(manifests: Manifests, nodes: Sequence[Node]) -> list[Any]:
+    """Return the DRA objects for a simulation, or none if no pod claims a device.
+
+    A missing claim requests nothing, and a missing class selects every device. If the input does
+    not say which devices exist, every node gets enough of each class.
+    """
+    references = claimed(manifests)
+    if not references:
+        return [obj for kind in DEVICE_KINDS for obj in manifests.of_kind(kind)]
+    devices = given_devices(manifests)
+    classes = sorted({name for each in references for name in classes_of(devices, each)})
+    names = {each.metadata.name for each in nodes}
+    if not has_known_devices(manifests) and names.isdisjoint(devices.by_node):
+        return list(_generate(manifests, nodes, classes))
+    given = (obj for kind in DEVICE_KINDS for obj in manifests.of_kind(kind))
+    return [
+        *(obj for obj in given if not (obj.kind == ResourceClaim.kind and controller_of(obj))),
+        *(_claim(each, []) for each in references if each not in devices.claims),
+        *(DeviceClass(ObjectMeta(name, "")) for name in classes if name not in devices.classes),
+    ]
+
+
+def _claim(reference: Reference, requests: list[dict[str, Any]]) -> Any:
+    namespace, _, name = reference[1].partition("/")
+    named = [{"name": f"r{at}", "exactly": each} for at, each in enumerate(requests)]
+    spec = {"devices": {"requests": named}}
+    if reference[0] == ResourceClaim.kind:
+        return ResourceClaim(ObjectMeta(name, namespace), Unread(freeze(spec)))
+    return ResourceClaimTemplate(ObjectMeta(name, namespace), Unread(freeze({"spec": spec})))
+
+
+def _generate(manifests: Manifests, nodes: Sequence[Node], classes: list[str]) -> Iterator[Any]:
+    """Yield the claims reduced to a class and a count, and one driver's devices for each class."""
+    devices, wanted = given_devices(manifests), Counter[str]()
+    for reference in claimed(manifests):
+        firsts: list[Any] = [ways[0] for ways in devices.requests(reference)]
+        counts = [(each["deviceClassName"], each.get("count") or 1) for each in firsts]
+        yield _claim(reference, [{"deviceClassName": name, "count": n} for name, n in counts])
+        for workload in all_pod_sources(manifests):
+            uses = list(claim_references(workload.namespace, workload.spec)).count(reference)
+            for name, count in counts:
+                wanted[name] += uses * count * (workload.replicas + 2)
+    for number, name in enumerate(classes):
+        driver = f"driver-{number}.example.com"
+        selector = {"cel": {"expression": f'device.driver == "{driver}"'}}
+        yield DeviceClass(ObjectMeta(name, ""), Unread(freeze({"selectors": [selector]})))
+        count = min(max(wanted[name], 1), MAX_GENERATED_DEVICES)
+        for node in (each.metadata.name for each in nodes):
+            spec = {
+                "driver": driver,
+                "nodeName": node,
+                "pool": {"name": node, "generation": 1, "resourceSliceCount": 1},
+                "devices": [{"name": f"device-{at}"} for at in range(count)],
+            }
+            yield ResourceSlice(ObjectMeta(f"{node}-{number}", ""), Unread(freeze(spec)))
+
+
+def list_unknown(manifests: Manifests, namespace: str, spec: Any) -> Iterator[str]:
+    """Yield what the input lacks for counting a pod's devices. Generated nodes have them all."""
+    devices = given_devices(manifests)
+    for reference in claim_references(namespace, spec) if manifests.of_kind(Node.kind) else ():
+        if not has_known_devices(manifests):
+            yield "resource claims (devices), because the input has no ResourceSlices"
+        elif reference not in devices.claims:
+            yield f"resource claims (devices) whose {reference[0]} is missing from the input"
+        elif not devices.classes.keys() >= {*classes_of(devices, reference)}:
+            yield "resource claims (devices) whose DeviceClass is missing from the input"
+
+
+def list_device_assumptions(manifests: Manifests) -> Iterator[tuple[str, str]]:
+    """Yield each assumption about devices, with the claim or template that it concerns."""
+    for reference in claimed(manifests):
+        if has_known_devices(manifests):
+            assumed = sorted(set(given_devices(manifests).assumptions(reference)))
+        else:
+            assumed = ["generated nodes have the claimed devices"] * (not manifests.of_kind("Node"))
+        yield from ((each, " ".join(reference)) for each in assumed)
+
+
+class DeviceResources:
+    """Devices as node resources for the solver.
+
+    A request takes from the resource of its own set of devices, and from those of all supersets.
+    That is exact if any two sets are nested or disjoint. Whatever cannot be expressed asks for
+    less, so that a proof of infeasibility stays valid.
+
+    ``inexact``: for each claim or template that asks for less, the reason.
+    """
+
+    def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
+        self.inexact: dict[Reference, str] = {}
+        self._requests: dict[Reference, Counter[str]] = {}
+        self._capacity: dict[str, Counter[str]] = {each.metadata.name: Counter() for each in nodes}
+        if has_known_devices(manifests):
+            self._translate(manifests, nodes)
+
+    def _translate(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
+        devices = given_devices(manifests)
+        present = {each.metadata.name: devices.on(each) for each in nodes}
+        needs: list[tuple[Reference, frozenset[tuple[str, int]], int]] = []
+        for reference in claimed(manifests):
+            for ways in devices.requests(reference):
+                first: Any = ways[0]
+                suitable = frozenset(
+                    (node, at)
+                    for node, some in present.items()
+                    for way in ways
+                    for at in devices.suitable(way, some)
+                )
+                if len(ways) > 1 or first.get("allocationMode") == "All":
+                    self.inexact[reference] = "device requests with firstAvailable or All"
+                counts: list[Any] = [each.get("count") or 1 for each in ways]
+                if not first.get("adminAccess"):
+                    needs.append((reference, suitable, min(counts)))
+        holders = {
+            (reference, pod.spec.node_name)
+            for pod in manifests.of_kind("Pod")
+            if not is_terminal(pod)
+            for reference in references_of(pod)
+        }
+        for own in dict.fromkeys(suitable for _, suitable, _ in needs):
+            name = f"devices ({', '.join(sorted({' '.join(r) for r, s, _ in needs if s == own}))})"
+            while any(name in each for each in self._capacity.values()):
+                name += "'"
+            for node, capacity in self._capacity.items():
+                capacity[name] = 0
+                for at in (at for on, at in own if on == node):
+                    capacity[name] += 1 if present[node][at].is_counted else UNLIMITED
+            for reference, suitable, count in needs:
+                if suitable == own or (suitable and suitable < own):
+                    self._charge(reference, name, count, holders)
+                elif suitable & own and not own < suitable:
+                    self.inexact[reference] = "device requests whose selectors overlap in part"
+        for reference, suitable, count in needs:
+            if reference[0] == ResourceClaim.kind:
+                name, sizes = f"access to {' '.join(reference)}", Counter(on for on, _ in suitable)
+                self._requests.setdefault(reference, Counter())[name] = 1
+                self.inexact[reference] = "shared ResourceClaims (use whatif or check)"
+                for node, capacity in self._capacity.items():
+                    has = UNLIMITED * (sizes[node] >= count)
+                    capacity[name] = min(capacity.get(name, has), has)
+
+    def _charge(self, reference: Reference, name: str, count: int, holders: set[Any]) -> None:
+        """Charge a template to each pod, and a shared claim once to the node that holds it."""
+        if reference[0] != ResourceClaim.kind:
+            self._requests.setdefault(reference, Counter())[name] += count
+        for node, capacity in self._capacity.items() if reference[0] == ResourceClaim.kind else ():
+            if (reference, node) in holders:
+                capacity[name] = max(0, capacity[name] - count)
+
+    def with_capacity(self, node: Node) -> Node:
+        """Return the node with its devices among its allocatable resources."""
+        more, status = self._capacity[node.metadata.name], node.status
+        if not more:
+            return node
+        allocatable = (status.allocatable or status.capacity).update(more)
+        return evolve(node, status=evolve(status, allocatable=allocatable))
+
+    def with_requests(self, group: PodGroup) -> PodGroup:
+        """Return the group with its devices in its overhead, which adds to its requests."""
+        if not self._requests:
+            return group
+        references = claim_references(group.namespace, group.spec)
+        wanted = sum((self._requests.get(each, Counter()) for each in references), Counter[str]())
+        spec = evolve(group.spec, overhead=group.spec.overhead.update(wanted))
+        return evolve(group, spec=spec) if wanted else group

@@ -1,0 +1,273 @@
+"""Generates nodes in three zones for manifests that have none, as kubelets would register them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+
+from attrs import evolve
+
+from wavetank.invariants.feasibility.problem import (
+    HOSTNAME_LABEL,
+    anti_affinity_of,
+    node_terms_of,
+    requests_of,
+    spreads_of,
+)
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, pod_of
+from wavetank.model.api.claims import can_be_on, node_terms
+from wavetank.model.api.label_validation import key_is_good
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import PodSpec
+from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.selectors import NodeSelectorTerm, matches, node_affinity_matches
+from wavetank.model.cluster.config import GIB, KubeConfig, example_node
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
+
+SMALLEST_NODE = {"cpu": 2000, "memory": 4 * GIB, "ephemeral-storage": 50 * GIB}
+"""The allocatable resources of the smallest generated node, in millicores and bytes."""
+
+NODE_SIZE_FACTORS = (1, 2, 4, 8, 16, 32)
+"""The multiples of the smallest node that a generated node may have."""
+
+PODS_PER_NODE = 110
+
+
+POOL_SIZES = range(3, 100, 3)
+"""The possible numbers of nodes in a pool."""
+
+_NODE_NAME = re.compile(r"(?=.{1,63}$)[a-z0-9]+((-+|\.)[a-z0-9]+)*")
+
+ZONES = ("zone-a", "zone-b", "zone-c")
+
+KUBELET_LABELS = {
+    "kubernetes.io/os": "linux",
+    "kubernetes.io/arch": "amd64",
+    "beta.kubernetes.io/os": "linux",
+    "beta.kubernetes.io/arch": "amd64",
+    "topology.kubernetes.io/region": "region-1",
+}
+"""The labels that every kubelet sets, apart from the hostname and the zone."""
+
+
+def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
+    """Return the nodes of the input. If there are none, generate three or more.
+
+    Generated nodes have the labels and devices that pods require, in several pools if one cannot
+    suit all pods. Two zones have capacity for all pods and one more, unless that exceeds the
+    largest size. Pods that cannot share a node get one each, and a Deployment's one more.
+    """
+    nodes: tuple[Node, ...] = manifests.of_kind("Node")
+    if nodes:
+        return nodes
+    number, room = _size_pool(all_pod_sources(manifests))
+    keys = {each.topology_key for w in all_pod_sources(manifests) for each in spreads_of(w.spec)}
+    if invalid := {key for key in keys if any(key_is_good(key, ""))}:
+        _reject_required_spreads(manifests, invalid)
+        keys -= invalid
+    domains: PoolLabels = dict.fromkeys(
+        keys - {*_generate_node(0, {}, {}).metadata.labels}, ("a", "b", "c")
+    )
+    for labels in _choose_pools(all_pod_sources(manifests)):
+        nodes += tuple(
+            _generate_node(len(nodes) + nth, domains | labels, room) for nth in range(number)
+        )
+    return _with_named_nodes(manifests, nodes, domains)
+
+
+def _with_named_nodes(
+    manifests: Manifests, nodes: tuple[Node, ...], domains: PoolLabels
+) -> tuple[Node, ...]:
+    """Add the nodes that pods or volumes name, and one for each volume that fits no other.
+
+    Each is large enough for all pods, since any of them may be scheduled there first.
+    """
+    workloads = all_pod_sources(manifests)
+    hosts: dict[str, PoolLabels] = {}
+    for spec in (each.spec for each in workloads):
+        terms = node_terms_of(spec) or ()
+        given = spec.node_name or spec.node_selector.get(HOSTNAME_LABEL)
+        for name in (given,) if given else named_hosts(terms):
+            hosts.setdefault(name, {}).update(_required_labels(terms, spec.node_selector))
+    shared = _choose_pools(workloads)[0]
+    for volume in manifests.of_kind("PersistentVolume"):
+        if not any(can_be_on(volume, each) for each in nodes):
+            terms = node_terms(volume) or ()
+            labels = _required_labels(terms, {})
+            spare = () if labels in hosts.values() else (f"n{len(nodes) + len(hosts) + 1}",)
+            for name in named_hosts(terms) or spare:
+                hosts.setdefault(name, {}).update(labels)
+    room = {
+        name: amount * (len(nodes) if name != "pods" else 1)
+        for name, amount in nodes[0].status.allocatable.items()
+    }
+    for name in sorted(hosts.keys() - {each.metadata.name for each in nodes})[: POOL_SIZES[-1]]:
+        if _NODE_NAME.fullmatch(name):
+            nodes += (_generate_node(len(nodes), domains | shared | hosts[name], room, name),)
+    return nodes
+
+
+def is_pinned(spec: PodSpec) -> bool:
+    """Return whether the pod names the only node on which it can run."""
+    hosts = named_hosts(node_terms_of(spec) or ())
+    return bool(spec.node_name) or HOSTNAME_LABEL in spec.node_selector or len(hosts) == 1
+
+
+def named_hosts(terms: Sequence[NodeSelectorTerm]) -> list[str]:
+    """Return the nodes that a node affinity lists by name."""
+    return [
+        name
+        for term in terms
+        for each in (*term.match_expressions, *term.match_fields)
+        if each.operator == "In" and each.key in (HOSTNAME_LABEL, "metadata.name")
+        for name in each.values
+    ]
+
+
+def _reject_required_spreads(manifests: Manifests, keys: set[str]) -> None:
+    """Raise ``BadInput`` if a pod must spread over one of ``keys``, which are not label names."""
+    for obj, place in zip(manifests.objects, manifests.places, strict=False):
+        pod = pod_of(obj)
+        for each in () if pod is None else spreads_of(pod.spec):
+            if each.topology_key in keys and each.when_unsatisfiable == "DoNotSchedule":
+                raise place.error(
+                    f"topologyKey {each.topology_key!r} is not a valid label name, so no node can "
+                    "have it and the pods stay Pending; use a key such as kubernetes.io/hostname"
+                )
+
+
+def why_one_per_node(workload: Workload) -> str:
+    """Return the field that keeps the workload's pods on separate nodes, or "" if none does."""
+    spec = workload.spec
+    ports = [port for each in spec.containers for port in each.ports]
+    if any(port.host_port or spec.rest.get("hostNetwork") for port in ports):
+        return "a host port"
+    terms = (t for t in anti_affinity_of(spec) if "matchLabelKeys" not in t.rest)
+    is_apart = any(
+        term.topology_key == HOSTNAME_LABEL and matches(term.label_selector, workload.labels)
+        for term in terms
+    )
+    return "its podAntiAffinity" if is_apart else ""
+
+
+def _size_pool(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
+    """Return the number of nodes in a pool, and the allocatable resources of each."""
+    demands = [(each, requests_of(each.spec)) for each in workloads]
+
+    def share(name: str, nodes: int) -> int:
+        amounts = [(each, requests.get(name, 0)) for each, requests in demands]
+        everywhere = sum(amount for each, amount in amounts if each.kind == "DaemonSet")
+        spread = sum(each.replicas * amount for each, amount in amounts)
+        largest = max((amount for _, amount in amounts), default=0)
+        return everywhere + largest + -(-spread // (nodes // 3 * 2))
+
+    capacities = [
+        {name: size * has for name, has in SMALLEST_NODE.items()} | {"pods": PODS_PER_NODE}
+        for size in NODE_SIZE_FACTORS
+    ]
+    apart = (
+        each.replicas + (each.kind == "Deployment") for each in workloads if why_one_per_node(each)
+    )
+    least = min(max(apart, default=0), POOL_SIZES[-1])
+    enough = (
+        (number, capacity)
+        for number in POOL_SIZES
+        if number >= least
+        for capacity in capacities
+        if all(share(name, number) <= has for name, has in capacity.items())
+    )
+    number, capacity = next(enough, (POOL_SIZES[0], capacities[-1]))
+    devices = {name for _, requests in demands for name in requests} - capacity.keys()
+    return number, capacity | {name: share(name, number) for name in devices}
+
+
+PoolLabels = dict[str, tuple[str, ...]]
+"""The values of each label. The nodes of a pool take them in turn."""
+
+
+def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
+    """Return the labels of as few pools as suit all workloads. A required hostname gets no pool."""
+    pools: list[tuple[PoolLabels, list[PodSpec]]] = [({}, [])]
+    for spec in {(w.spec.node_selector, node_terms_of(w.spec)): w.spec for w in workloads}.values():
+        wanted = _required_labels(node_terms_of(spec) or (), spec.node_selector)
+        for labels, members in pools:
+            more = {} if _matches_pool(labels, spec) else wanted
+            if all(_matches_pool(labels | more, each) for each in (*members, spec)):
+                labels.update(more)
+                members.append(spec)
+                break
+        else:
+            if _matches_pool(wanted, spec):
+                pools.append((wanted, [spec]))
+    return [labels for labels, _ in pools]
+
+
+def _required_labels(terms: Sequence[NodeSelectorTerm], selector: Mapping[str, str]) -> PoolLabels:
+    wanted: PoolLabels = {
+        each.key: each.values or ("",)
+        for term in terms[:1]
+        for each in term.match_expressions
+        if each.operator in ("In", "Exists")
+    }
+    wanted |= {key: (value,) for key, value in selector.items()}
+    return {key: values for key, values in wanted.items() if key != HOSTNAME_LABEL}
+
+
+def _matches_pool(labels: PoolLabels, spec: PodSpec) -> bool:
+    nodes = (_generate_node(nth, labels, {}).metadata for nth in range(len(ZONES)))
+    terms = node_terms_of(spec)
+    return any(node_affinity_matches(spec.node_selector, terms, n.labels, n.name) for n in nodes)
+
+
+def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int], name: str = "") -> Node:
+    node = example_node(name or f"n{nth + 1}", ZONES[nth % len(ZONES)])
+    own = {key: values[nth % len(values)] for key, values in labels.items()}
+    return evolve(
+        node,
+        metadata=evolve(node.metadata, labels=node.metadata.labels.update(KUBELET_LABELS | own)),
+        status=evolve(node.status, allocatable=FrozenMap(capacity)),
+    )
+
+
+def describe_generated_nodes(nodes: Sequence[Node]) -> str:
+    """Return the message that the nodes are generated, with their size and special labels."""
+    room, last = nodes[0].status.allocatable, nodes[-1].metadata.name
+    cpu, memory, disk = (format_amount(name, room[name]) for name in SMALLEST_NODE)
+    size = f"{cpu} cpu, {memory} memory, {disk} ephemeral storage, {PODS_PER_NODE} pods"
+    special = {name for name in room if name not in (*SMALLEST_NODE, "pods")} | {
+        f"{key}={value}"
+        for nth, node in enumerate(nodes)
+        for key, value in node.metadata.labels.items()
+        if _generate_node(nth, {}, {}).metadata.labels.get(key) != value
+    }
+    more = (
+        f"; your nodes also need these labels and resources: {', '.join(sorted(special))}"
+        if special
+        else ""
+    )
+    return (
+        f"no Nodes in the manifests: generated {len(nodes)} nodes, n1 to {last} (each {size}){more}"
+    )
+
+
+def with_default_spreading(config: KubeConfig, manifests: Manifests) -> KubeConfig:
+    """Let the scheduler spread each workload's pods over generated nodes, as kube-scheduler does.
+
+    Otherwise their order and the other workloads would decide whether they share a node.
+    """
+    workloads = all_pod_sources(manifests)
+    may_crowd = len(workloads) > 1 and any(each.replicas > 1 for each in workloads)
+    if config.schedulers or manifests.of_kind("Node") or not may_crowd:
+        return config
+    return evolve(config, schedulers=(SchedulerConfig(),))
+
+
+def build_scheduler_configs(manifests: Manifests) -> tuple[SchedulerConfig, ...]:
+    """Return a configuration in which the default scheduler also serves every other scheduler name.
+
+    The result is empty if all pods use the default scheduler.
+    """
+    names = {DEFAULT_SCHEDULER, *(each.spec.scheduler_name for each in all_pod_sources(manifests))}
+    return (SchedulerConfig(tuple(map(ProfileConfig, sorted(names)))),) if len(names) > 1 else ()

@@ -1,0 +1,104 @@
+"""Placeholder objects for what manifests refer to but leave to their cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
+from wavetank.model.api.claims import CLASS, DEFAULT_CLASS, class_name
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.runtime_class import RuntimeClass
+from wavetank.model.api.storage import StorageClass
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
+from wavetank.model.kubelet.reporting import gates_of
+
+PLACEHOLDER_PROVISIONER = "disks.example.com"
+"""The provisioner of generated StorageClasses."""
+
+DEFAULT_STORAGE_CLASS = StorageClass(
+    ObjectMeta("default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
+    PLACEHOLDER_PROVISIONER,
+)
+"""The generated default StorageClass, for claims that name none."""
+
+
+def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
+    """Generate the StorageClasses that claims name and the input lacks.
+
+    Generate none if the input has no volume or class, since storage is then not simulated. Also
+    generate none if it has nodes, since it then describes the whole cluster. The class of a given
+    volume has no provisioner, unless that volume has a CSI driver.
+    """
+    volumes = manifests.of_kind("PersistentVolume")
+    classes = manifests.of_kind("StorageClass")
+    if manifests.of_kind("Node") or not (volumes or classes):
+        return ()
+    claims = manifests.of_kind("PersistentVolumeClaim")
+    wanted = {class_name(each) for each in claims if not each.spec.rest.get("volumeName")}
+    for owner in manifests.of_kind("StatefulSet"):
+        for claim in owner.spec.volume_claim_templates:
+            annotations = (claim.get("metadata") or {}).get("annotations") or {}
+            wanted.add(annotations.get(CLASS, (claim.get("spec") or {}).get("storageClassName")))
+    has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
+    manual = {class_name(each) for each in volumes if "csi" not in each.spec.rest}
+    present = manual | {each.metadata.name for each in classes}
+    named = sorted(name for name in wanted if name and name not in present)
+    generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
+    if None in wanted and not has_default:
+        generated.append(DEFAULT_STORAGE_CLASS)
+    return tuple(generated)
+
+
+CLASS_FIELDS = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeClass.kind}
+"""The pod fields that name a cluster-scoped object, with its kind."""
+
+
+def find_external_dependencies(objects: Sequence[Any]) -> tuple[str, ...]:
+    """Return the ConfigMaps and Secrets that pods need and the objects lack, and all readiness
+    gates.
+
+    The result is for ``KubeConfig.granted``: in a simulation pods find these objects, and the gates
+    are open, as a controller of the real cluster would open them.
+    """
+    pods = [pod for pod in map(pod_of, objects) if pod is not None]
+    needed = {each.name for pod in pods for each in config_references(pod)}
+    needed |= {f"ReadinessGate {each}" for pod in pods for each in gates_of(pod)}
+    return tuple(sorted(needed - set(map(kind_and_key_of, objects))))
+
+
+def generate_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
+    """Generate the PriorityClasses and RuntimeClasses that pods name and the input lacks."""
+    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
+    present = set(map(kind_and_key_of, manifests.objects))
+    return tuple(
+        PriorityClass(ObjectMeta(each.key, ""))
+        if each.kind == PriorityClass.kind
+        else RuntimeClass(ObjectMeta(each.key, ""), "made-up")
+        for each in dict.fromkeys(each for pod in pods for each in class_references(pod))
+        if each.name not in present
+    )
+
+
+def config_references(pod: Pod) -> Iterator[Reference]:
+    """Yield the pod's references to ConfigMaps and Secrets."""
+    yield from in_volumes(pod)
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        yield from in_environment(pod, container)
+
+
+def class_references(pod: Pod) -> Iterator[Reference]:
+    """Yield the pod's references to a PriorityClass or RuntimeClass, except built-in ones."""
+    for name, kind in CLASS_FIELDS.items():
+        named = pod.spec.rest.get(name)
+        if named and not named.startswith("system-"):
+            yield Reference(kind, named)
+
+
+def next_image(image: str) -> str:
+    """Return the image that a simulated rollout changes this one to."""
+    return f"{image.partition('@')[0]}-next"

@@ -1,0 +1,163 @@
+"""Index of what does not change while ``whatif`` moves pods: their owners and their budgets."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from attrs import define, evolve, field
+
+from wavetank.core.support.deprecation import warn_deprecated
+from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.budgets import (
+    KINDS_WITHOUT_SCALE,
+    OwnedPods,
+    compute_budget_status,
+    operator_of,
+)
+from wavetank.manifests.inventory.creation import Creation, PodCreator
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
+from wavetank.model.api.selectors import matches
+from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.scheduler.profile import Profile
+
+NODE_BOUND_OWNERS = ("DaemonSet", "Node")
+"""Owner kinds whose pods belong to one node. A drain skips these pods, and they end with the
+node.
+"""
+
+
+class Owner(NamedTuple):
+    """The workload that replaces a pod, by ``kind``, ``namespace`` and ``name``.
+
+    A pod without a controller is its own owner.
+    """
+
+    kind: str
+    namespace: str
+    name: str
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.namespace}/{self.name}"
+
+
+@define
+class PodIndex:
+    """The inventory as ``whatif`` sees it. Pods and budgets are identified by key.
+
+    - ``config``, ``profiles``: the scheduler's configuration, and its profiles by name.
+    - ``objects``: the input, by kind.
+    - ``admission``, ``creator``: the admission policy, and the creator that tracks quota usage.
+    - ``pods``: every pod in its initial state.
+    - ``owners``, ``members``: the owner of each pod, and the pods of each owner.
+    - ``workloads``, ``replicas``: each owner's object and desired replicas, where known.
+    - ``unwell``: the pods that never become ready.
+    - ``budgets``: the PodDisruptionBudgets, with their expected and desired pod counts.
+    - ``uncountable``: the budgets that allow no disruption because an owner has no scale, with that
+      owner.
+    - ``guards``: the budgets that select each pod.
+    - ``least_priority``: the lowest priority of any pod.
+    - ``assumptions``: each assumption, with the objects that it concerns.
+    - ``unserved``: by node, the DaemonSet pods that are pending for it from the start.
+    - ``written_off``: the pods that are stuck terminating and need no replacement.
+    - ``excess``: deprecated. It overrides entries of that property, and affects no plan.
+    - ``rejected``: by owner, the latest attempt to create pods, if the API server rejected some.
+    - ``operated``: the pods that only their operator can move, with its custom resource.
+    """
+
+    config: SchedulerConfig
+    profiles: Mapping[str, Profile]
+    objects: dict[str, list[Any]]
+    admission: Admission
+    pods: dict[str, Pod] = field(factory=dict)
+    owners: dict[str, Owner] = field(factory=dict)
+    members: dict[Owner, list[str]] = field(factory=dict)
+    workloads: dict[Owner, Any] = field(factory=dict)
+    replicas: dict[Owner, int] = field(factory=dict)
+    unwell: set[str] = field(factory=set)
+    budgets: dict[str, PodDisruptionBudget] = field(factory=dict)
+    uncountable: dict[str, Owner] = field(factory=dict)
+    guards: dict[str, tuple[str, ...]] = field(factory=dict)
+    least_priority: int = 2**31
+    assumptions: dict[str, list[str]] = field(factory=dict)
+    unserved: dict[str, list[str]] = field(factory=dict)
+    written_off: set[str] = field(factory=set)
+    _excess: dict[str, list[tuple[Any, str, int]]] = field(factory=dict, repr=False)
+    creator: PodCreator = field(kw_only=True)
+    rejected: dict[Owner, Creation] = field(factory=dict, kw_only=True)
+    operated: dict[str, str] = field(factory=dict, kw_only=True)
+
+    @creator.default
+    def _new_creator(self) -> PodCreator:
+        return PodCreator(self.admission)
+
+    @property
+    def excess(self) -> dict[str, list[tuple[Any, str, int]]]:
+        """Deprecated: by namespace, (quota, resource, amount) for each usage above its limit."""
+        warn_deprecated("Facts.excess", "PodIndex.creator.quotas")
+        quotas = self.creator.quotas
+        return {space: quotas.excess(space) for space in quotas.by_namespace} | self._excess
+
+    def assume(self, sentence: str, *about: str) -> None:
+        """Record an assumption about these objects. Each sentence is reported once."""
+        self.assumptions.setdefault(sentence, []).extend(about)
+
+    def enrol(self, pod: Pod, owner: Owner) -> None:
+        """Add a pod to the index."""
+        key = key_of(pod)
+        self.pods[key], self.owners[key] = pod, owner
+        self.members.setdefault(owner, []).append(key)
+        self.least_priority = min(self.least_priority, pod.spec.priority)
+
+    def stays(self, key: str) -> bool:
+        """Return whether the pod is tied to its node. Unindexed pods, copied to a new node, are
+        too.
+        """
+        return key not in self.owners or self.owners[key].kind in NODE_BOUND_OWNERS
+
+    def profile_of(self, pod: Pod) -> Profile:
+        """Return the pod's scheduler profile, or the first one for an unknown scheduler."""
+        return self.profiles.get(pod.spec.scheduler_name) or next(iter(self.profiles.values()))
+
+    def count_budgets(self) -> None:
+        """Find the pods of each budget, and compute its expected and desired pod counts.
+
+        An operator's budget that never allows a disruption is dropped: it holds the pods until the
+        operator has moved them, as a database operator does with its primary.
+        """
+        alike: dict[str, dict[Any, list[str]]] = defaultdict(lambda: defaultdict(list))
+        for key, pod in self.pods.items() if self.objects[PodDisruptionBudget.kind] else ():
+            alike[pod.metadata.namespace][pod.metadata.labels].append(key)
+        for budget in tuple(self.objects[PodDisruptionBudget.kind]):
+            groups, selector = alike[budget.metadata.namespace].items(), budget.spec.selector
+            keys = [key for labels, some in groups if matches(selector, labels) for key in some]
+            status = self._needs(budget, keys)
+            if keys and operator_of(budget) and status.desired_healthy >= status.expected_pods:
+                self.operated |= dict.fromkeys(keys, operator_of(budget))
+                self.objects[PodDisruptionBudget.kind].remove(budget)
+                continue
+            self.budgets[key_of(budget)] = evolve(budget, status=status)
+            for key in keys:
+                self.guards[key] = (*self.guards.get(key, ()), key_of(budget))
+
+    def _needs(self, budget: PodDisruptionBudget, keys: Iterable[str]) -> PodDisruptionBudgetStatus:
+        owners = Counter(self.owners[key] for key in keys)
+        found = compute_budget_status(
+            budget, [OwnedPods(o.kind, n, self._scale(o, n)) for o, n in owners.items()]
+        )
+        if found is None:
+            self.uncountable[key_of(budget)] = min(
+                owners, key=lambda o: (o.kind not in KINDS_WITHOUT_SCALE, o in self.replicas)
+            )
+        status = found or PodDisruptionBudgetStatus()
+        return evolve(status, observed_generation=budget.metadata.generation)
+
+    def _scale(self, owner: Owner, selected: int) -> int | None:
+        """Return the owner's replicas. If unknown, return its pod count if the budget selects
+        fewer.
+        """
+        existing = len(self.members[owner])
+        return self.replicas.get(owner, existing if existing > selected else None)

@@ -1,0 +1,273 @@
+"""What may supply an object that the input lacks. Such an object is unknown, and not missing.
+
+Objects are named as in findings: ``Secret shop/db``, ``ClusterRole view``. ``Pod shop/`` stands for
+any pod in that namespace.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
+from wavetank.manifests.inventory.kinds import KINDS_WITH_PODS
+from wavetank.manifests.inventory.permissions import account_name_of
+from wavetank.manifests.inventory.placeholders import config_references
+from wavetank.manifests.inventory.runtime_objects import creators_of, has_named_creator
+from wavetank.manifests.inventory.similar_names import is_typo
+from wavetank.manifests.inventory.workloads import (
+    all_pod_sources,
+    kind_and_key_of,
+    pod_of,
+    split_title,
+)
+from wavetank.manifests.releases import releases_of
+from wavetank.manifests.repository.setup_steps import HELM_RELEASE
+from wavetank.manifests.resource import Resource, is_placeholder
+from wavetank.manifests.unmodelled_kinds import is_delivery_kind, may_create_pods
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import once
+
+THE_CLUSTER = "the cluster"
+
+MIN_OUTSIDE_SECRETS = 3
+"""Releases that lack this many Secrets evidently get their Secrets from outside the input."""
+
+_CLUSTER_OBJECT = re.compile(
+    r"Service (default/kubernetes|kube-system/(kube-dns|coredns|metrics-server|kubelet))"
+    r"|(ServiceAccount|ConfigMap) kube-system/(coredns|kube-proxy)"
+    r"|\w+ (openshift|gke|gmp)-[\w-]+/.*"
+    r"|ConfigMap (.*/(istio-ca-root-cert|openshift-service-ca\.crt)|kube-system/kube-.*)"
+)
+_CLASS_KINDS = ("PriorityClass", "RuntimeClass", "StorageClass", "DeviceClass", "PersistentVolume")
+
+_COPY_MARK = re.compile(r"reflect(or|ion)|replicat(or|e)|kubed\.|synator|/sync$")
+"""Matches the annotations and labels by which controllers copy an object to other namespaces."""
+
+_SECRET_WRITER = re.compile(
+    r"(?<!Push)Secret(?!Store)|Password|Certificate|Binding|Bundle|Policy\..*kyverno"
+)
+"""Matches the kinds without pods that can write Secrets or ConfigMaps."""
+
+
+@once
+def declared_names(manifests: Manifests) -> frozenset[str]:
+    """Return the objects of the input, and the Secrets that its custom resources declare."""
+    resources = (each.title for each in manifests.resources)
+    objects = map(kind_and_key_of, manifests.objects)
+    return frozenset((*objects, *resources, *generated_secrets(manifests)))
+
+
+def find_supplier(
+    manifests: Manifests, title: str, user: str = "", *, by_name: bool = False
+) -> str:
+    """Return what may supply the object that ``user`` needs, or "" if nothing evidently does.
+
+    A name that is a misspelling of another in the input has no supplier. ``by_name`` leaves out
+    the suppliers for which nothing speaks but that they could supply any object.
+    """
+    kind, namespace, name = split_title(title)
+    if found := find_declaration(manifests, title, user):
+        return found
+    found = next(_suppliers(manifests, title, user, by_name), "")
+    if not (found or by_name) and _is_left_to_cluster(manifests, kind, namespace):
+        found = THE_CLUSTER
+    prefix = title.removesuffix(name)
+    beside = (e.removeprefix(prefix) for e in declared_names(manifests) if e.startswith(prefix))
+    return "" if found and any(is_misspelling(manifests, name, each) for each in beside) else found
+
+
+def is_misspelling(manifests: Manifests, name: str, other: str) -> bool:
+    """Return whether names differ by a typo, and not as two workloads do: radarr and readarr."""
+    if not is_typo(name, other):
+        return False
+    words = {word for each in all_pod_sources(manifests) for word in each.name.split("-")}
+    return not {*name.split("-")} ^ {*other.split("-")} <= words
+
+
+def find_declaration(manifests: Manifests, title: str, user: str) -> str:
+    """Return the input that declares this very object, but is not checked with these."""
+    kind, namespace, name = split_title(title)
+    if kind == "Pod":
+        return next(_selected_elsewhere(manifests, user), "")
+    for each in (e for e in manifests.resources if e.title == title):
+        return f"the {each.data['apiVersion']} object in {each.place.file}"
+    if place := manifests.elsewhere.get(title):
+        return place.release or f"file {place.file}"
+    named = (each for each in manifests.unread if name and split_title(each.title)[2] == name)
+    return next((each.title for each in named if each.may_supply(kind, namespace, name)), "")
+
+
+def find_unread_part(manifests: Manifests, title: str, user: str) -> str:
+    """Return the user's own release if a part was not read, such as a plugin that adds Secrets."""
+    (kind, namespace, name), own = split_title(title), releases_of(manifests).of(user)
+    parts = (each for each in manifests.unread if each.title == own or each.kinds)
+    found = next((each.title for each in parts if each.may_supply(kind, namespace, name)), "")
+    return found if name and found and find_supplier(manifests, title, user) else ""
+
+
+def _selected_elsewhere(manifests: Manifests, user: str) -> Iterator[str]:
+    kind, namespace, _ = split_title(user)
+    invalid = {each.title for each in manifests.unread}
+    for obj in manifests.of_kind(kind) if kind in ("Service", "PodDisruptionBudget") else ():
+        if kind_and_key_of(obj) != user:
+            continue
+        selector = LabelSelector(obj.spec.selector) if kind == "Service" else obj.spec.selector
+        for each in manifests.unseen_pods:
+            may_meet = each.namespace == namespace or "default" in (each.namespace, namespace)
+            labels = FrozenMap({key: str(value) for key, value in each.pod_labels.items()})
+            is_rival = each.title in declared_names(manifests)
+            if may_meet and not is_rival and matches(selector, labels):
+                where = each.place.release or f"file {each.place.file}"
+                yield each.title if each.title in invalid else where
+
+
+def _suppliers(manifests: Manifests, title: str, user: str, by_name: bool = False) -> Iterator[str]:
+    """Yield the possible suppliers, the most specific first."""
+    (kind, namespace, name), releases = split_title(title), releases_of(manifests)
+    if _CLUSTER_OBJECT.fullmatch(title) or is_placeholder(title):
+        yield THE_CLUSTER
+    if kind in ("Secret", "ConfigMap"):
+        yield from (f"a copy of {each}" for each in _copied_objects(manifests, kind, name))
+    for resource, words in _operated_resources(manifests):
+        if _may_generate(resource, words, kind, namespace, name):
+            yield f"the operator of {resource.title}"
+    yield from _namesakes(manifests, title, user)
+    # A release can install outside its own namespace.
+    for each in sorted(manifests.unread, key=lambda e: (e.namespace != namespace, -len(e.title))):
+        if not each.is_invalid and _contains(name, split_title(each.title)[2]):
+            yield each.title
+    if by_name:
+        return
+    for creator in creators_of(manifests, kind, namespace):
+        if creator.kind_and_key == user and kind != "Service":
+            continue  # it does not start without the object
+        is_related = name.partition("-")[0] in f"{creator.name}-{account_name_of(creator)}".split(
+            "-"
+        )
+        if is_related or not releases.are_separate(user, creator.template_of):
+            yield creator.title
+    for wanted in (*KINDS_WITH_PODS, kind) if kind == "Pod" else (kind,):
+        if unread := manifests.unread_source(wanted, namespace, name):
+            sources = sum(each.may_supply(wanted, namespace, name) for each in manifests.unread)
+            yield unread.title if sources <= 1 else "input that was not read"
+    if kind == "Secret":
+        for source in ("ExternalSecret", "SealedSecret", "Certificate"):
+            if unread := manifests.unread_source(source, namespace, name):
+                yield unread.title
+
+
+def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
+    """Yield the releases with such an object, which may be installed into the right namespace."""
+    (kind, namespace, name), releases = split_title(title), releases_of(manifests)
+    is_movable = namespace == "default" and releases.is_undeployed(user)
+    is_chart = releases.of(user).startswith("chart ")
+    for obj in manifests.of_kind(kind):
+        may_meet = is_movable or (
+            obj.metadata.namespace == "default" and releases.is_undeployed(obj)
+        )
+        if (
+            obj.metadata.name == name
+            and may_meet
+            and (is_chart or releases.are_separate(user, obj))
+        ):
+            yield f"depending on the install namespace, {releases.of(obj)}"
+    has_no_pods = all(each.namespace != namespace for each in all_pod_sources(manifests))
+    for other, place in manifests.elsewhere.items():
+        its_kind, its_namespace, its_name = split_title(other)
+        is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
+        has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
+        is_same |= its_kind == HELM_RELEASE and f"{name}-".startswith(f"{its_name}-")
+        may_meet = is_movable or its_namespace in (namespace, "default")
+        if (is_same or has_pods) and may_meet:
+            yield (place.release or f"file {place.file}") if is_same else "another release"
+
+
+def _is_left_to_cluster(manifests: Manifests, kind: str, namespace: str) -> bool:
+    """Return whether several releases, taken together, do not manage such objects."""
+    if not manifests.unread and releases_of(manifests).count <= 1:
+        return False
+    if kind != "Secret":
+        return kind in _CLASS_KINDS and not manifests.of_kind("Node")
+    has_some = any(each.startswith(f"Secret {namespace}/") for each in declared_names(manifests))
+    return not has_some or has_outside_secrets(manifests)
+
+
+@once
+def has_outside_secrets(manifests: Manifests) -> bool:
+    """Return whether credentials are evidently created outside the input."""
+    users = {
+        each.name: kind_and_key_of(obj)
+        for obj in manifests.objects
+        if (pod := pod_of(obj)) is not None
+        for each in config_references(pod)
+        if each.kind == "Secret" and not each.optional
+    }
+    unsupplied = sum(
+        not has_named_creator(manifests, title) and not any(_suppliers(manifests, title, user))
+        for title, user in users.items()
+        if title not in declared_names(manifests)
+    )
+    return unsupplied >= MIN_OUTSIDE_SECRETS
+
+
+def _contains(name: str, part: str) -> bool:
+    return bool(part) and f"-{part}-" in f"-{name}-".replace(".", "-")
+
+
+def _copied_objects(manifests: Manifests, kind: str, name: str) -> Iterator[str]:
+    for obj in manifests.of_kind(kind):
+        meta = obj.metadata
+        if meta.name == name and any(map(_COPY_MARK.search, (*meta.annotations, *meta.labels))):
+            yield kind_and_key_of(obj)
+    for title, sources in generated_secrets(manifests).items() if kind == "Secret" else ():
+        if sources[0].name == name and any(map(_COPY_MARK.search, _words(sources[0].source.data))):
+            yield title
+
+
+@once
+def names_in_resources(manifests: Manifests) -> frozenset[str]:
+    """Return the strings in custom resources, such as a HelmRelease, that may refer to objects."""
+    users = (each for each in manifests.resources if each.qualified_kind not in SECRET_SOURCES)
+    return frozenset(word for each in users for word in _words(each.data.get("spec")))
+
+
+def _words(value: Any) -> Iterator[str]:
+    """Yield all keys and strings."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for each in (*value, *value.values()) if isinstance(value, dict) else value:
+            yield from _words(each)
+
+
+@once
+def _operated_resources(manifests: Manifests) -> list[tuple[Resource, frozenset[str]]]:
+    """Return the resources whose operators may create objects, with the strings in their specs."""
+    return [
+        (each, frozenset(_words(each.data.get("spec"))))
+        for each in sorted(manifests.resources, key=lambda each: each.title)
+        if (kind := each.qualified_kind) not in SECRET_SOURCES and not is_delivery_kind(kind)
+        if may_create_pods(kind) or _SECRET_WRITER.search(kind) or each.kind == "Gateway"
+    ]
+
+
+def _may_generate(
+    resource: Resource, words: frozenset[str], kind: str, namespace: str, name: str
+) -> bool:
+    """Operators name an object as a resource says, or after the resource, its kind or its group."""
+    is_named = _contains(name, resource.name)
+    if resource.kind == "Gateway":
+        return is_named and kind in ("Service", "Deployment", "ServiceAccount")
+    if not may_create_pods(resource.qualified_kind):
+        is_near = namespace == resource.namespace or resource.kind.startswith(("Cluster", "Bundle"))
+        is_given = name == resource.name or name in words
+        return is_near and is_given and kind in ("Secret", "ConfigMap")
+    is_unscoped = resource.namespace == "default" and not resource.get("metadata.namespace")
+    if namespace not in ("", resource.namespace, resource.name, *words):
+        return is_unscoped and (is_named or name in words)
+    families = resource.qualified_kind.lower().split(".")[:-1]
+    return is_named or name in words or any(_contains(name, each) for each in families)

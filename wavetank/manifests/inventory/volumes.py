@@ -1,0 +1,83 @@
+"""Binds claims to volumes, which then tie their pods to a zone or a node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from attrs import evolve
+
+from wavetank.manifests.inventory.pod_index import PodIndex
+from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.claims import (
+    BY_HAND,
+    class_of,
+    waits_for_a_pod,
+    with_claim,
+)
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, VolumeStatus
+from wavetank.model.controllers.binding import BOUND, provisioned
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.snapshot import Snapshot
+from wavetank.model.scheduler.storage import Storage
+from wavetank.model.sorts import Uid
+
+ASSUME_VOLUME_ANYWHERE = (
+    "a claim with an unknown volume can be mounted on any node (add pvc,pv,storageclasses)"
+)
+
+
+def with_claims_of(snapshot: Snapshot, pods: Iterable[Pod], facts: PodIndex) -> Snapshot:
+    """Return the snapshot with these pods' claims, bound unless they wait for a first consumer."""
+    known = {key_of(each): each for each in facts.objects[PersistentVolumeClaim.kind]}
+    storage = snapshot.storage or Storage({}, {})
+    claims = FrozenMap({**known, **storage.claims})
+    storage = evolve(storage, claims=claims, volumes=FrozenMap(storage.volumes))
+    for pod in pods:
+        for key in claims_of(pod):
+            info = snapshot.named(pod.spec.node_name)
+            storage = bind_claim(storage, key, None if info is None else info.node)
+            if storage.claims[key].status.phase == BOUND and storage.volume_of(key) is None:
+                facts.assume(ASSUME_VOLUME_ANYWHERE, key)
+    return evolve(snapshot, storage=storage)
+
+
+def bind_claim(storage: Storage, key: str, node: Node | None) -> Storage:
+    """Return the storage with this claim bound, if it can be.
+
+    ``node`` is the node of the claim's pod, or None while the pod is pending.
+    """
+    space, _, name = key.partition("/")
+    claim = storage.claims.get(key)
+    if claim is None:
+        return _with_bound_claim(storage, PersistentVolumeClaim(ObjectMeta(name, space)), None)
+    if claim.status.phase == BOUND:
+        return storage
+    if claim.spec.rest.get("volumeName"):
+        return _with_bound_claim(storage, claim, storage.volume_of(key))
+    storage_class = class_of(claim, storage.classes)
+    if waits_for_a_pod(storage_class) and node is None:
+        return storage
+    volume = next(iter(storage.choices(claim, node)), None)
+    if volume is None and storage_class is not None and storage_class.provisioner == BY_HAND:
+        return storage
+    if volume is None and storage_class is not None and node is not None:
+        unique = evolve(claim.metadata, uid=Uid(f"{space}.{name}"))
+        volume = provisioned(evolve(claim, metadata=unique), storage_class, node)
+    return _with_bound_claim(storage, claim, volume)
+
+
+def _with_bound_claim(
+    storage: Storage, claim: PersistentVolumeClaim, volume: PersistentVolume | None
+) -> Storage:
+    volumes, spec = FrozenMap(storage.volumes), claim.spec
+    if volume is not None:
+        name = volume.metadata.name
+        volumes = volumes.set(name, with_claim(volume, claim))
+        spec = evolve(spec, rest=spec.rest.set("volumeName", name))
+    claim = evolve(claim, spec=spec, status=VolumeStatus(BOUND))
+    return evolve(
+        storage, claims=FrozenMap(storage.claims).set(key_of(claim), claim), volumes=volumes
+    )

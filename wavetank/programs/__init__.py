@@ -1,0 +1,8 @@
+"""Testing real programs against the simulated cluster.
+
+``serve`` is the API server that they talk to. ``operators`` tests a user's operator,
+``kubernetes`` runs the real controllers and scheduler (``hunt --real``), and ``etcd`` launches a
+real etcd.
+
+May import: ``core``, ``manifests``, ``search``, ``report`` and ``stateful``.
+"""

@@ -1,0 +1,232 @@
+"""One real program that stands in for a process of the model: its clock, requests and responses.
+
+It takes no steps itself. A run tells it what has happened, and collects the requests that it sends.
+"""
+
+from __future__ import annotations
+
+import re
+import signal
+from collections.abc import Callable
+from pathlib import Path
+from time import monotonic
+
+from attrs import evolve
+
+from wavetank.model.apiserver.forwarding import as_http
+from wavetank.model.apiserver.rendering import failure
+from wavetank.model.apiserver.requests import Response
+from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.cluster.cast import component_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.sorts import ProcessName
+from wavetank.programs.kubernetes.discovery import kinds_of_process, limited_to
+from wavetank.programs.kubernetes.informers import Informers, Responder, is_from_informer
+from wavetank.programs.kubernetes.metrics import CUSTOM_METRICS, METRICS_PATH, serve_metrics
+from wavetank.programs.kubernetes.programs import (
+    ATTACH_DETACH,
+    AUTOSCALER,
+    BINDER,
+    GO_VARIABLES,
+    PROGRAMS,
+    command_for,
+)
+from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.volumes import in_tree_storage, shown_to_attach_detach
+from wavetank.programs.operators.process.group import ProcessGroup
+from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
+
+Exchange = tuple[ServerConnection, IncomingRequest]
+
+START_SECONDS, START_STEP = 0.6, 0.1
+"""A program starts this long before its time, because it polls for its caches to sync."""
+
+FIRST_POLL, LONGEST_POLL = 0.0007, 0.03
+"""The real seconds between two looks at a program that is working."""
+
+WATCHED_AFTER_SECONDS, HANG_CPU_SECONDS = 1, 10
+"""A program that is still working after the real time hangs if it then uses up the CPU time."""
+
+PATIENCE_SECONDS = 300
+"""The real time after which a program that is not idle, and does not compute, cannot be judged."""
+
+_PANIC = re.compile(r'^(?:panic|fatal error): (.*)|Observed a panic\W+(?:panic=")?([^"\n]*)', re.M)
+_EVENTS = re.compile(r"/api(/v1|s/events\.k8s\.io/v1)/namespaces/[^/]+/events\b")
+
+_documents: dict[tuple[str, str, frozenset[str] | None, bool], ServerResponse] = {}
+"""The discovery documents of clusters without CRDs, by path, format, kinds and added APIs."""
+
+
+class ProgramFailed(Exception):
+    """The program has exited or hangs. The message says which, as a predicate."""
+
+
+class CannotJudge(Exception):
+    """The run cannot go on, for a reason that says nothing about Kubernetes."""
+
+
+class LacksFeature(CannotJudge):
+    """The cluster uses a feature that the release does not have, so the run is skipped."""
+
+
+class RealComponent:
+    """The program of the process ``name``. ``current`` returns the state of the run.
+
+    - ``arrived``: the requests of its workers that are not yet steps of the run.
+    - ``pending``: the other unanswered ones, by the number of their program in the model.
+    - ``is_stirred``: whether it has had input since its short timers last ran.
+    - ``next_timer``: the seconds until its next timer, when it last became idle.
+    """
+
+    def __init__(
+        self, name: ProcessName, release: Release, home: Path, current: Callable[[], ControlPlane]
+    ) -> None:
+        self.name, self.program = name, PROGRAMS[component_of(name)]
+        self.arrived: list[Exchange] = []
+        self.pending: dict[int, Exchange] = {}
+        self.informers = Informers(name)
+        self.is_stirred = self.is_paused = False
+        self.next_timer = 0.0
+        self._current = current
+        home.mkdir()
+        command = command_for(component_of(name), release, current().config, home)
+        self._listener = Listener(self._accept)
+        self.process = ProcessGroup(
+            Path(command[0]).name, command, home, self._listener.url, variables=GO_VARIABLES
+        )
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the program has been started, and not stopped since."""
+        return self.process.pid is not None
+
+    def start(self, now: float) -> None:
+        """Start the program, and let it list what it watches."""
+        self._refuse_in_tree_storage()
+        self.process.start(now - START_SECONDS)
+        self.is_stirred = True
+        self.wait_until_idle()
+        for left in reversed(range(round(START_SECONDS / START_STEP))):
+            self.move_clock(now - left * START_STEP)
+
+    def stop(self) -> None:
+        """Kill the program, and drop its connections."""
+        self.process.kill()
+        self._listener.disconnect()
+        self.arrived, self.pending, self.informers = [], {}, Informers(self.name)
+        self.is_paused = False
+
+    def close(self) -> None:
+        """Kill the program, and stop listening."""
+        self.process.kill()
+        self._listener.close()
+
+    def pause(self) -> None:
+        """Suspend the program, so that it finds several events waiting when it is resumed."""
+        self.process.send_signal(signal.SIGSTOP)
+        self.is_paused = True
+
+    def resume(self) -> None:
+        """Let a paused program go on."""
+        if self.is_paused:
+            self.process.send_signal(signal.SIGCONT)
+            self.is_paused = False
+            self.wait_until_idle()
+
+    def move_clock(self, now: float) -> None:
+        """Advance the program's clock, and wait for the work of the timers that this fires."""
+        clock = self.process.clock
+        if clock.is_controlled and now > clock.now and not self.is_paused:
+            clock.set(now)
+            self.wait_until_idle()
+
+    def sleep(self, seconds: float) -> None:
+        """Serve the program for some real seconds. This is for a clock that is not controlled."""
+        until = monotonic() + seconds
+        while (left := until - monotonic()) > 0:
+            self._listener.poll(left)
+        self.wait_until_idle()
+
+    def deliver_events(self) -> None:
+        """Send the watch events that the program may see now, and wait for its reaction."""
+        self._refuse_in_tree_storage()
+        if self.informers.deliver(self._current()):
+            self.is_stirred = True
+            self.wait_until_idle()
+
+    def respond(self, number: int, response: Response) -> None:
+        """Send the response to a pending request, and wait for the program's reaction."""
+        talk, request = self.pending.pop(number)
+        http = as_http(response)
+        if http.body and component_of(self.name) == ATTACH_DETACH:
+            http = evolve(http, body=shown_to_attach_detach(http.body.get("kind", ""), http.body))
+        answer = handle_request(Responder(self._current(), lambda call: http), request)
+        assert isinstance(answer, ServerResponse)
+        talk.answer(evolve(answer, headers=()))  # with Retry-After, client-go would hide a failure
+        self.is_stirred = True
+        self.wait_until_idle()
+
+    def wait_until_idle(self) -> None:
+        """Serve the program until all its threads sleep. Raises :class:`ProgramFailed`."""
+        began, pause, cpu_seconds = monotonic(), FIRST_POLL, None
+        while not self.is_paused:
+            if self._listener.poll(pause):
+                pause = FIRST_POLL
+            elif not (timer := self.process.clock.next_timer()):
+                pause = min(pause * 1.5, LONGEST_POLL)
+            elif self.process.exit_code is not None:
+                raise ProgramFailed(self._describe_exit())
+            elif not self._listener.poll(0):
+                self.next_timer = timer
+                return
+            if (waited := monotonic() - began) > WATCHED_AFTER_SECONDS:
+                cpu_seconds = cpu_seconds or self.process.cpu_seconds
+                if self.process.cpu_seconds - cpu_seconds > HANG_CPU_SECONDS:
+                    raise ProgramFailed(f"hangs: it computes for {HANG_CPU_SECONDS} s without rest")
+                if waited > PATIENCE_SECONDS:
+                    raise CannotJudge(f"{self.name} was not idle after {PATIENCE_SECONDS} s")
+
+    def _refuse_in_tree_storage(self) -> None:
+        if component_of(self.name) == BINDER:
+            plane = self._current()
+            objects = (*plane.objects("StorageClass"), *plane.objects("PersistentVolume"))
+            if why := in_tree_storage(objects):
+                raise CannotJudge(f"the real {self.name} could act outside the cluster: {why}")
+
+    def _describe_exit(self) -> str:
+        log = self.process.log.read_text(errors="replace")
+        if panics := _PANIC.findall(log):
+            return f"crashes: {''.join(panics[-1])[:200]}"
+        if not self.informers.has_listed or (self.process.exit_code or 0) < 0:
+            raise CannotJudge(str(self.process.error(f"exited with code {self.process.exit_code}")))
+        last = log.strip().rpartition("\n")[2].partition("] ")[2]
+        return f"exits with code {self.process.exit_code}: {last[:200]}"
+
+    def _accept(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        path = request.target.partition("?")[0]
+        if take_apart(path) is None:
+            talk.answer(self._document(path, request))
+        elif METRICS_PATH.match(path):
+            talk.answer(serve_metrics(self._current(), request.target))
+        elif is_from_informer(request):
+            self.informers.accept(self._current(), talk, request)
+        elif request.method in ("POST", "PATCH") and _EVENTS.match(path):
+            talk.answer(ServerResponse(201, b"{}"))  # no controller reads Events
+        else:
+            self.arrived.append((talk, request))
+
+    def _document(self, path: str, request: IncomingRequest) -> ServerResponse:
+        plane = self._current()
+        aggregated = (CUSTOM_METRICS,) if self.name.startswith(AUTOSCALER) else ()
+        backend = Responder(plane, lambda call: failure(404, "not found"), aggregated)
+        kinds = kinds_of_process(plane, self.name) if self.program.discovers else None
+        key = path, request.headers.get("accept", ""), kinds, bool(aggregated)
+        documents = {} if plane.objects("CustomResourceDefinition") else _documents
+        if key not in documents:
+            answer = handle_request(backend, request)
+            assert isinstance(answer, ServerResponse)
+            is_limited = kinds is not None and path.startswith("/api")
+            documents[key] = limited_to(kinds, answer) if kinds and is_limited else answer
+        return documents[key]

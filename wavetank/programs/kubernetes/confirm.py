@@ -1,0 +1,292 @@
+"""Re-enacts a counterexample with real components, and says whether they show it too.
+
+Only an invariant on public state confirms, and only if an undisturbed control run does not violate
+it. The disturbance to omit is found on the model: it is the trace's faults and lags or, if the
+violation needs none, its user operations.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from enum import Enum
+from itertools import islice
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.core.defects.bank import put_back
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.controllers import only_needed_controllers
+from wavetank.core.traces.trace import Trace
+from wavetank.invariants.applicability import subjects_of
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.plurals import format_count
+from wavetank.invariants.served.final_state import (
+    Entries,
+    cluster_outcome,
+    describe_final_differences,
+)
+from wavetank.model.cluster.real_components import CompareReleases, IssueRequest
+from wavetank.programs.kubernetes import DEFAULT_REPEATS
+from wavetank.programs.kubernetes.claims import Claim, claim_of
+from wavetank.programs.kubernetes.cluster import completed_config
+from wavetank.programs.kubernetes.component import CannotJudge
+from wavetank.programs.kubernetes.machine_turns import enact_on_machine
+from wavetank.programs.kubernetes.recovery import recover
+from wavetank.programs.kubernetes.reenactment import (
+    Control,
+    Reenactment,
+    Schedule,
+    schedules_for,
+    seconds_of,
+    with_max_unavailable,
+)
+from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.trials import Trial, play
+from wavetank.programs.kubernetes.turns import TurnRun
+
+TIE_BREAK_PASSES = 4
+"""How often a repeat tries the schedules with a real scheduler, which breaks ties at random."""
+
+OUTCOME_SECONDS = 60
+"""The fair time after a trace's last step, at the end of which outcomes are compared."""
+
+
+class Verdict(Enum):
+    """What a re-enactment shows. None of them says that the invariant holds."""
+
+    CONFIRMED = "confirmed"
+    SAME_OUTCOME = "same outcome"
+    NOT_REPRODUCED = "not reproduced"
+    CANNOT_BE_JUDGED = "cannot be judged"
+
+
+@frozen
+class Confirmation:
+    """A ``verdict`` on a ``release``, and its ``reason``.
+
+    - ``components``: those that were real.
+    - ``shown``, ``repeats``: the repeats that showed the violation or outcome, and those made.
+    - ``evidence``: what the invariant said of a run with real components.
+    """
+
+    verdict: Verdict
+    reason: str
+    release: str
+    components: tuple[str, ...] = ()
+    shown: int = 0
+    repeats: int = 0
+    evidence: tuple[str, ...] = ()
+
+    def describe(self) -> list[str]:
+        """Return the verdict's line, and then the indented details."""
+        count = f"{self.shown} of {format_count(self.repeats, 'repeat')}"
+        return [
+            f"{self.verdict.value} on Kubernetes {self.release} ({count})",
+            f"  real: {', '.join(self.components) or 'none'}",
+            f"  {self.reason}",
+            *(f"    {each}" for each in self.evidence),
+        ]
+
+
+@frozen
+class _Result:
+    """One run: the ``evidence`` of its violation, its ``outcome``, and the programs' requests."""
+
+    evidence: tuple[str, ...]
+    outcome: Entries
+    requests: int
+
+
+def confirm(
+    trace: Trace,
+    release: Release,
+    *,
+    components: Sequence[str] = (),
+    repeats: int = DEFAULT_REPEATS,
+) -> Confirmation:
+    """Re-enact a trace. Each repeat is a control run, and then schedules until one shows it.
+
+    ``components`` are made real; by default, those that have a part in the trace.
+    """
+    claim = None
+    try:
+        with only_needed_controllers(trace):
+            claim = claim_of(trace, components)
+            return _Judge(claim, release).judge(repeats)
+    except CannotJudge as error:
+        real = claim.components if claim else ()
+        return Confirmation(Verdict.CANNOT_BE_JUDGED, str(error), release.version, real)
+
+
+class _Judge:
+    """The runs of one claim on one release."""
+
+    def __init__(self, claim: Claim, release: Release) -> None:
+        self._claim, self._release = claim, release
+        self._checker = Checker.of(claim.model, (claim.invariant,) if claim.invariant else ())
+        self._trial = _trial_of(claim)
+        self._schedules = schedules_for(claim.steps, claim.components, bool(claim.warm_up))
+        config = claim.trace.config
+        if "statefulset-controller" in claim.components and with_max_unavailable(config) != config:
+            self._schedules += [evolve(each, has_gate=True) for each in self._schedules]
+        self._expected: Entries = []
+        self._requests = 0
+        if self._trial:
+            self._schedules = [Schedule(self._trial.in_bursts)]
+
+    def judge(self, repeats: int) -> Confirmation:
+        control, shown, claim = self._find_control(), list[_Result](), self._claim
+        has_ties = "scheduler" in claim.components and len(claim.trace.config.nodes) > 1
+        for _ in range(repeats):
+            passes = range(TIE_BREAK_PASSES if has_ties else 1)
+            shown += islice(filter(None, (self._try_schedules(control) for _ in passes)), 1)
+        if not self._requests:
+            raise CannotJudge("the real components sent no request that bears on it")
+        verdict, reason = self._conclude(control, bool(shown))
+        evidence = shown[0].evidence if shown else ()
+        version, real = self._release.version, self._claim.components
+        return Confirmation(verdict, reason, version, real, len(shown), repeats, evidence)
+
+    def _try_schedules(self, control: Control | None) -> _Result | None:
+        """Make a control run, and return the run of the first schedule that shows the claim."""
+        self._require_clean(control, checked := self._schedules[0])
+        for schedule in self._schedules:
+            result = self._run(schedule)
+            self._requests += result.requests
+            if result.requests and self._shows(result):
+                if schedule.for_control != checked.for_control:
+                    self._require_clean(control, schedule)
+                self._schedules.sort(key=lambda each: each != schedule)
+                return result
+        return None
+
+    def _conclude(self, control: Control | None, is_shown: bool) -> tuple[Verdict, str]:
+        claim, invariant = self._claim, self._claim.invariant
+        if not is_shown:
+            missing = f"violated {invariant.name}" if invariant else "ended as the model's does"
+            uninjected = f" without the injected bug {claim.bug.id}" if claim.bug else ""
+            return Verdict.NOT_REPRODUCED, (
+                f"no run{uninjected} {missing} (tried: {'; '.join(map(str, self._schedules))}). "
+                "This does not refute the trace: a real program cannot be told when to reconcile"
+            )
+        if invariant is None:
+            return Verdict.SAME_OUTCOME, (
+                f"{claim.trace.invariant} cannot judge a real program, but the cluster ends as in "
+                f"the model, and otherwise without {control and control.value}"
+            )
+        if control is None:
+            return Verdict.SAME_OUTCOME, (
+                f"{invariant.name} is violated as in the trace, but also without any fault, lag or "
+                "user operation, so no control run can rule out the simulated cluster as the cause"
+            )
+        return Verdict.CONFIRMED, (
+            f"{invariant.name} is violated ({self._schedules[0]}), but not in a control run "
+            f"without {control.value}"
+        )
+
+    def _shows(self, result: _Result) -> bool:
+        if self._claim.invariant:
+            return bool(result.evidence)
+        return not any(describe_final_differences(self._expected, result.outcome))
+
+    def _find_control(self) -> Control | None:
+        """Return the least that must be left out for the violation to go; None if nothing does."""
+        claim, plain = self._claim, Schedule()
+        if claim.trace.config.real_components:  # the model may not have this bug at all
+            return next((e for e in Control if not self._shows(self._run(plain, e))), None)
+        with put_back(claim.bug):
+            if claim.invariant is None:
+                self._expected = self._run(plain, is_real=False).outcome
+            results = ((each, self._run(plain, each, is_real=False)) for each in Control)
+            control = next((each for each, result in results if not self._shows(result)), None)
+        if claim.invariant is None and (
+            control is None or (claim.bug and self._shows(self._run(plain, is_real=False)))
+        ):
+            cause = "its disturbance" if control is None else "the injected bug"
+            raise CannotJudge(
+                f"{claim.trace.invariant} cannot judge a real program, the trace violates no "
+                f"guarantee, and {cause} makes no difference to the final state"
+            )
+        return control
+
+    def _require_clean(self, control: Control | None, schedule: Schedule) -> None:
+        if control and self._shows(result := self._run(schedule.for_control, control)):
+            raise CannotJudge(
+                f"a control run without {control.value} shows the same, so the simulated cluster "
+                f"or the claim is at fault{''.join(f': {each}' for each in result.evidence[:1])}"
+            )
+
+    def _run(
+        self, schedule: Schedule, control: Control | None = None, *, is_real: bool = True
+    ) -> _Result:
+        claim = self._claim
+        if self._trial and control is None:
+            return self._play_trial(self._trial)
+        config = (
+            with_max_unavailable(claim.trace.config) if schedule.has_gate else claim.trace.config
+        )
+        config = completed_config(config, claim.components if is_real else ())
+        run = TurnRun(claim.model, config, self._release, in_bursts=schedule.in_bursts)
+        if schedule.starts_late:
+            run.not_started.update(filter(run.world.is_real, run.world.names))
+        is_liveness = claim.invariant is not None and claim.invariant.kind is Kind.EVENTUALLY
+        needs_time = is_liveness or not claim.invariant or any(map(seconds_of, claim.steps))
+        with run:
+            run.warm_up(claim.warm_up, self._checker)
+            began, is_early = len(run.actions), bool(run.findings)
+            actor = Reenactment(run, claim.last, schedule, control)
+            if claim.trace.is_own_check:
+                evidence = enact_on_machine(claim.trace, claim.steps, run, actor, control)
+            else:
+                evidence = self._enact(run, actor, is_liveness)
+        if run.why_real_time and needs_time:
+            raise CannotJudge(
+                f"it needs timers, and there is no controlled clock: {run.why_real_time}"
+            )
+        if claim.invariant and set(subjects_of(claim.invariant)[:1]) & set(claim.components):
+            began = 0  # its fault may be to leave what it wrote in the warm-up
+        requests = 0 if is_early else _requests_in(run.actions[began:])
+        return _Result(evidence, [] if claim.invariant else cluster_outcome(run.world), requests)
+
+    def _enact(self, run: TurnRun, actor: Reenactment, is_liveness: bool) -> tuple[str, ...]:
+        for step in self._claim.steps:
+            actor.take(step)
+        run.not_started.clear()
+        run.start_programs()
+        if self._claim.invariant is None:
+            actor.pass_time(OUTCOME_SECONDS, is_fair=True)
+        if is_liveness and not run.findings:
+            recover(run)
+        elif not run.findings:
+            run.work()
+        return self._evidence_in(run)
+
+    def _play_trial(self, trial: Trial) -> _Result:
+        run = play(trial, self._checker, self._release)
+        for action in self._claim.trace.actions[-1:]:
+            if isinstance(action, CompareReleases):
+                run.attempt(action)
+        return _Result(self._evidence_in(run), [], run.requests)
+
+    def _evidence_in(self, run: Any) -> tuple[str, ...]:
+        for finding in run.findings:
+            if finding.invariant in self._checker.invariants:
+                return tuple(finding.evidence)
+            raise CannotJudge(f"the simulation failed: {'; '.join(finding.evidence)}")
+        return ()
+
+
+def _requests_in(actions: Sequence[Any]) -> int:
+    return sum(isinstance(each, IssueRequest) for each in actions)
+
+
+def _trial_of(claim: Claim) -> Trial | None:
+    """Return the trial that a hunt of real binaries has recorded in the trace, if any."""
+    if "trial" not in claim.trace.made_by or claim.invariant is None:
+        return None
+    try:
+        return evolve(Trial.from_json(claim.trace.made_by["trial"]), components=claim.components)
+    except (ValueError, LookupError, TypeError) as error:
+        raise BadInput(f"$.made_by.trial: not a trial of `hunt --real`: {error}") from None

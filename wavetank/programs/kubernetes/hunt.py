@@ -1,0 +1,268 @@
+"""The hunt of real binaries: plays trials in batches on a task pool, and collects their findings.
+
+The seed selects the trials. What a program does in one of them is not wholly repeatable, because
+goroutines race and the scheduler breaks ties at random.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import closing, nullcontext
+from itertools import count, islice
+from math import inf
+from random import Random
+from typing import Any
+
+from attrs import define, field, frozen
+
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import load_trace
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.programs.kubernetes.cluster import replaceable_components
+from wavetank.programs.kubernetes.component import CannotJudge
+from wavetank.programs.kubernetes.findings import Cause, Judge, RealFinding, trace_of
+from wavetank.programs.kubernetes.invariants import is_always_checked, real_checker
+from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.trials import (
+    Trial,
+    new_trial,
+    new_trial_in,
+    seeds_by_subject,
+    trial_of,
+)
+from wavetank.search.hunts.hunt import HuntProgress
+from wavetank.search.hunts.parallel import (
+    POLL_SECONDS,
+    TRACE_SOURCE,
+    TaskFinding,
+    TaskPool,
+    load_extensions_once,
+)
+from wavetank.search.hunts.request import HuntRequest
+
+SEEDS_PER_NEW_TRIAL, MIN_NEW_TRIALS = 4, 60
+"""Without a limit, a hunt plays the seed corpus, and new trials in this proportion."""
+
+BATCH_SIZE = 20
+"""Trials in one task. A Dask worker starts a new process for each task."""
+
+MAX_FUTILE_TRIALS = 40
+"""A hunt ends after this many trials if none of them could be judged."""
+
+MIN_SHRINK_SECONDS = 10
+
+
+@frozen
+class RealHunt:
+    """What to hunt. It is plain data, so that workers can be given it.
+
+    - ``releases``: one release, or two to compare.
+    - ``words``: keyword arguments for ``HuntRequest.of``: the manifests, invariant and seed.
+    - ``extensions``: the user's files.
+    - ``components``: only trials about these components are played; all if empty.
+    - ``seconds``, ``runs``, ``findings``: the limits, or None.
+    """
+
+    releases: tuple[Release, ...]
+    words: dict[str, Any]
+    extensions: tuple[str, ...] = ()
+    components: tuple[str, ...] = ()
+    seconds: float | None = None
+    runs: int | None = None
+    findings: int | None = None
+
+    def checker(self, request: HuntRequest) -> Checker[ControlPlane]:
+        """Return the checker, which always looks for crashes and for differences of releases."""
+        checker, asked = real_checker(request.layer), {each.name for each in request.asked}
+        if request.invariant is None:
+            return checker
+        kept = (e for e in checker.invariants if e.name in asked or is_always_checked(e))
+        return Checker.of(request.layer, kept)
+
+    def trial_numbers(self) -> Iterator[int]:
+        """Yield the trials in order: a seed's place from 0 up, or a new trial's from -1 down."""
+        is_open = self.seconds is not None or self.runs is not None
+        has_manifests = bool(self.words["manifests"])
+        seeds = 0 if has_manifests else len(seeds_by_subject(*self.components))
+        default = max(seeds // SEEDS_PER_NEW_TRIAL, MIN_NEW_TRIALS)
+        new = islice(count(-1, -1), None if is_open else default)
+        for place in range(seeds):
+            yield place
+            yield from islice(new, not (place + 1) % SEEDS_PER_NEW_TRIAL)
+        yield from new
+
+    def trial(self, request: HuntRequest, number: int) -> Trial | None:
+        """Return the trial of a number, or None if nothing in it can be real."""
+        model, random = request.layer, Random(f"{request.seed}/{number}")
+        if request.manifests:
+            names = self.components or replaceable_components(model, request.config)
+            return new_trial_in(model, random, request.config, names)
+        seeds = seeds_by_subject(*self.components)
+        return trial_of(model, seeds[number]) if number >= 0 else new_trial(model, random, seeds)
+
+
+@define
+class Tally:
+    """What some trials covered, and what they found.
+
+    - ``seeds``, ``new``: the trials that were judged, from the seed corpus and generated.
+    - ``passed_over``: seeds about nothing that can be real, such as the kubelet.
+    - ``silent``: trials in which the programs sent no request. They are not counted as judged.
+    - ``runs``, ``requests``: by component, the judged trials and the requests that it sent.
+    - ``alarms``: the trials with a violation, by cause.
+    - ``undecided``: the trials without a verdict, by reason.
+    - ``why_real_time``: why the programs' clocks were not controlled, or "".
+    """
+
+    seeds: int = 0
+    new: int = 0
+    passed_over: int = 0
+    silent: int = 0
+    runs: Counter[str] = field(factory=Counter)
+    requests: Counter[str] = field(factory=Counter)
+    alarms: Counter[Cause] = field(factory=Counter)
+    undecided: Counter[str] = field(factory=Counter)
+    findings: dict[Cause, RealFinding] = field(factory=dict)
+    why_real_time: str = ""
+    is_interrupted: bool = False
+
+    @property
+    def judged(self) -> int:
+        """The number of trials with a verdict."""
+        return self.seeds + self.new
+
+    @property
+    def unrepeated(self) -> dict[Cause, int]:
+        """The alarms that did not become findings."""
+        return {cause: n for cause, n in self.alarms.items() if cause not in self.findings}
+
+    def add(self, other: Tally) -> None:
+        """Add another tally. Of two findings with one cause, the first is kept."""
+        self.seeds, self.new = self.seeds + other.seeds, self.new + other.new
+        self.passed_over += other.passed_over
+        self.silent += other.silent
+        self.runs += other.runs
+        self.requests += other.requests
+        self.alarms += other.alarms
+        self.undecided += other.undecided
+        self.findings |= {c: each for c, each in other.findings.items() if c not in self.findings}
+        self.why_real_time = self.why_real_time or other.why_real_time
+
+
+@frozen
+class TrialBatch:
+    """A task: the trials with these ``numbers``. Alarms of a ``known`` cause are only counted."""
+
+    number: int
+    hunt: RealHunt
+    numbers: tuple[int, ...]
+    known: frozenset[Cause]
+    until: float | None
+
+    def run(self, on_progress: Callable[[HuntProgress], None]) -> Tally:
+        """Play the trials. An interrupt returns the tally so far."""
+        load_extensions_once(self.hunt.extensions)
+        request, tally = HuntRequest.of(**self.hunt.words), Tally()
+        judge = Judge(self.hunt.checker(request), self.hunt.releases)
+        try:
+            for number in self.numbers:
+                if time.time() >= (self.until or inf):
+                    break
+                if (trial := self.hunt.trial(request, number)) is None:
+                    tally.passed_over += number >= 0
+                    continue
+                try:
+                    self._play(judge, trial, number, tally, on_progress)
+                except CannotJudge as error:
+                    tally.undecided[str(error)] += 1
+                on_progress(HuntProgress(tally.judged, 0, 0.0))
+        except KeyboardInterrupt:
+            tally.is_interrupted = True
+        return tally
+
+    def _play(
+        self,
+        judge: Judge,
+        trial: Trial,
+        number: int,
+        tally: Tally,
+        on_progress: Callable[[HuntProgress], None],
+    ) -> None:
+        runs = judge.runs(trial)
+        tally.why_real_time = runs[0].why_real_time or tally.why_real_time
+        if not any(run.requests or run.findings for run in runs):
+            tally.silent += 1
+            return
+        tally.seeds, tally.new = tally.seeds + (number >= 0), tally.new + (number < 0)
+        requests = sum((run.requests_by_component() for run in runs), Counter[str]())
+        tally.runs.update(requests.keys())
+        tally.requests += requests
+        for run in (each for each in runs if each.findings):
+            tally.alarms[cause := Cause.of(run)] += 1
+            if cause not in self.known and cause not in tally.findings:
+                on_progress(HuntProgress(0, 0, 0.0, found=trace_of(trial, run), is_raw=True))
+                until = max(self.until or inf, time.time() + MIN_SHRINK_SECONDS)
+                if finding := judge.finding(trial, run, lambda: time.time() > until):  # noqa: B023
+                    tally.findings[cause] = finding
+                    on_progress(HuntProgress(0, 0, 0.0, found=finding.trace))
+
+
+def run_real_hunt(
+    hunt: RealHunt,
+    pool: TaskPool | None,
+    width: int,
+    on_tally: Callable[[Tally], None],
+    on_trace: Callable[[Trace], None],
+) -> Tally:
+    """Run a hunt on a pool that takes ``width`` tasks at once, or in this process.
+
+    ``on_tally`` gets the total after each batch. ``on_trace`` gets traces as soon as they exist,
+    also those of alarms that may not repeat, so that they survive if the hunt is killed.
+    """
+    total, numbers, busy = Tally(), hunt.trial_numbers(), 0
+    until = None if hunt.seconds is None else time.time() + hunt.seconds
+    batches = count()
+
+    def next_batch() -> TrialBatch | None:
+        left = BATCH_SIZE if hunt.runs is None else hunt.runs - total.judged - busy * BATCH_SIZE
+        is_done = len(total.findings) >= (hunt.findings or inf) or time.time() >= (until or inf)
+        is_futile = not total.judged and total.silent + total.undecided.total() >= MAX_FUTILE_TRIALS
+        chosen = (
+            () if is_done or is_futile else tuple(islice(numbers, min(max(left, 0), BATCH_SIZE)))
+        )
+        known = frozenset(total.findings)
+        return TrialBatch(next(batches), hunt, chosen, known, until) if chosen else None
+
+    def relay(now: HuntProgress) -> None:
+        if now.found is not None:
+            on_trace(now.found)
+
+    def take(news: Tally | TaskFinding | None) -> None:
+        if isinstance(news, TaskFinding):
+            on_trace(load_trace(news.trace, TRACE_SOURCE))
+        elif news is not None:
+            total.add(news)
+            on_tally(total)
+
+    with nullcontext() if pool is None else closing(pool):
+        try:
+            while pool is None and (batch := next_batch()):
+                take(part := batch.run(relay))
+                if part.is_interrupted:
+                    raise KeyboardInterrupt
+            while pool is not None:
+                while busy < width and (batch := next_batch()):
+                    pool.give(batch)
+                    busy += 1
+                if not busy:
+                    break
+                take(news := pool.wait(POLL_SECONDS))
+                busy -= isinstance(news, Tally)
+        except KeyboardInterrupt:
+            total.is_interrupted = True
+            for news in () if pool is None else pool.stop():
+                take(news)
+    return total

@@ -1,0 +1,206 @@
+"""Serves the lists and watches of a real component, in step with its informers in the model.
+
+The program gets an event only when the model's informer for that kind receives it, so held and
+broken watches and lagging API servers keep their meaning. Events of kinds that the model's
+controller does not watch are sent as soon as the API server has them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import deque
+from collections.abc import Callable, Iterable
+from functools import partial
+
+from attrs import define, evolve, field
+
+from wavetank.model.api.codec import encode
+from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.objects import decode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.rows import KINDS
+from wavetank.model.api.wire import Json, freeze, thaw
+from wavetank.model.apiserver.admission.tolerations import missing_tolerations
+from wavetank.model.apiserver.atomic import Handled, to_the_end
+from wavetank.model.apiserver.forwarding import built_in_route
+from wavetank.model.apiserver.http import is_watch, serve
+from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.apiserver.watching import Watch, WatchEvent, next_events, open_watch
+from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.cluster import ControlPlane, Informer
+from wavetank.model.program import begin
+from wavetank.model.sorts import ProcessName
+from wavetank.programs.kubernetes.programs import ATTACH_DETACH, NODE_LIFECYCLE
+from wavetank.programs.kubernetes.volumes import shown_to_attach_detach
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.serve.handler import (
+    IncomingRequest,
+    WatchStream,
+    encode_watch_events,
+    handle_request,
+)
+
+_OF_A_REFLECTOR = re.compile(r"[?&](watch=|resourceVersion=|limit=500)")
+_EXPIRED = WatchEvent("ERROR", failure(410, "too old resource version").body)
+
+
+def is_from_informer(request: IncomingRequest) -> bool:
+    """Return whether client-go's reflector sent the request, and not a worker."""
+    if request.method != "GET" or not _OF_A_REFLECTOR.search(request.target):
+        return False
+    route = built_in_route(request.target.partition("?")[0])
+    return route is None or not route.name
+
+
+@define
+class Responder:
+    """The backend of the HTTP handler for one request: a state, and how to answer a call.
+
+    ``aggregated``: APIs of other servers, which are only listed in discovery.
+    """
+
+    plane: ControlPlane
+    answer: Callable[[Call], HttpResponse | str]
+    aggregated: tuple[CustomResourceDefinition, ...] = ()
+
+    @property
+    def now(self) -> int:
+        """The time on the API server's clock."""
+        return self.plane.clock
+
+    def definitions(self) -> Iterable[CustomResourceDefinition]:
+        """Return the CRDs."""
+        return (*self.plane.objects(CustomResourceDefinition), *self.aggregated)
+
+    def call(self, call: Call) -> HttpResponse | str:
+        """Return the response to a resource request, or the name of the watch that it opens."""
+        return self.answer(call)
+
+
+@define
+class _OpenWatch:
+    """A watch, and the ``events`` that it has taken from the API server but not sent."""
+
+    talk: ServerConnection
+    stream: WatchStream
+    watch: Watch
+    events: deque[WatchEvent] = field(factory=deque)
+
+
+class Informers:
+    """The lists and watches of the real program that runs as the process ``name``.
+
+    ``has_listed``: whether the program has got far enough to send one.
+    """
+
+    def __init__(self, name: ProcessName) -> None:
+        self.has_listed = False
+        self._name = name
+        self._waiting: list[tuple[ServerConnection, IncomingRequest]] = []
+        self._open: list[_OpenWatch] = []
+        self._opened: Watch | None = None
+
+    def accept(self, plane: ControlPlane, talk: ServerConnection, request: IncomingRequest) -> bool:
+        """Serve a list or watch, or keep it while the model's informer is disconnected."""
+        route = built_in_route(request.target.partition("?")[0])
+        self.has_listed = True
+        informer = route and self._informer(plane, route.row.name)
+        if plane.cache_for(self._name) is None or (informer and not informer.connected):
+            self._waiting.append((talk, request))
+            return False
+        answer = handle_request(Responder(plane, partial(self._read, plane)), request)
+        if isinstance(answer, WatchStream):
+            assert self._opened is not None
+            talk.begin()
+            self._open.append(opened := _OpenWatch(talk, answer, self._opened))
+            self._send(plane, opened)
+        else:
+            talk.answer(answer)
+        return True
+
+    def deliver(self, plane: ControlPlane) -> bool:
+        """Send whatever the program may see in this state. Return whether there was anything."""
+        waiting, self._waiting = self._waiting, []
+        self._open = [each for each in self._open if not each.talk.is_closed]
+        sent = [self.accept(plane, *each) for each in waiting]
+        return any([*sent, *(self._send(plane, each) for each in self._open)])
+
+    def expire(self, plane: ControlPlane, kind: str) -> bool:
+        """End the watches of a kind so that the program relists. Return whether it had any."""
+        ended = self._watches_of(kind)
+        for each in ended:
+            self._tell(plane, each, (_EXPIRED,))
+            each.talk.finish()
+        return bool(ended)
+
+    def is_watching(self, kind: str) -> bool:
+        """Return whether the program has an open watch of this kind."""
+        return bool(self._watches_of(kind))
+
+    def _watches_of(self, kind: str) -> list[_OpenWatch]:
+        return [e for e in self._open if e.watch.route.row.name == kind and not e.talk.is_closed]
+
+    def _informer(self, plane: ControlPlane, kind: str) -> Informer | None:
+        return plane.informers[kind].get(self._name) if kind in plane.informers else None
+
+    def _read(self, plane: ControlPlane, call: Call) -> HttpResponse | str:
+        cache, request = plane.cache_for(self._name), call.request
+        assert cache is not None
+        if is_watch(request):
+            opened = open_watch(request, cache)
+            if isinstance(opened, HttpResponse):
+                return opened
+            self._opened = opened
+            return request.path
+        handled = Handled(begin(serve, request, plane.clock), plane.mint)
+        listed: HttpResponse = to_the_end(plane.store, cache, handled)[2]
+        kind = listed.body.get("kind", "").removesuffix("List")
+        items = tuple(self._shown(kind, each) for each in listed.body.get("items", ()))
+        return evolve(listed, body=listed.body.set("items", items)) if items else listed
+
+    def _send(self, plane: ControlPlane, opened: _OpenWatch) -> bool:
+        watch, cache = opened.watch, plane.cache_for(self._name)
+        informer = self._informer(plane, watch.route.row.name)
+        is_behind = cache is not None and watch.position < (
+            cache.revision if informer is None else informer.position
+        )
+        if cache is not None and (is_behind or watch.begins):
+            opened.watch, events = next_events(watch, cache)
+            opened.events += events
+        due = []
+        while opened.events and (
+            informer is None or watch.begins or _version_of(opened.events[0]) <= informer.position
+        ):
+            due.append(opened.events.popleft())
+        if due:
+            self._tell(plane, opened, due)
+        if opened.watch.is_over:
+            opened.talk.finish()
+        return bool(due)
+
+    def _tell(self, plane: ControlPlane, opened: _OpenWatch, events: Iterable[WatchEvent]) -> None:
+        shown = (
+            evolve(each, object=self._shown(each.object.get("kind", ""), each.object))
+            if each.type != "BOOKMARK"
+            else each
+            for each in events
+        )
+        backend = Responder(plane, partial(self._read, plane))
+        opened.talk.tell(encode_watch_events(backend, opened.stream, shown, first=False))
+
+    def _shown(self, kind: str, obj: Json) -> Json:
+        if self._name.startswith(ATTACH_DETACH):
+            return shown_to_attach_detach(kind, obj)
+        return self._shown_pod(obj) if kind == Pod.kind else obj
+
+    def _shown_pod(self, pod: Json) -> Json:
+        """Show taint-based eviction the default tolerations, which the model leaves implicit."""
+        if not self._name.startswith(NODE_LIFECYCLE):
+            return pod
+        added = missing_tolerations(decode_object(thaw(pod), row=KINDS[Pod.kind]))
+        tolerations = (*pod["spec"].get("tolerations", ()), *(freeze(encode(e)) for e in added))
+        return pod.set("spec", pod["spec"].set("tolerations", tolerations))
+
+
+def _version_of(event: WatchEvent) -> int:
+    return int(event.object.get("metadata", {}).get("resourceVersion") or 0)

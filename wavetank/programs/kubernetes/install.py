@@ -1,0 +1,102 @@
+"""Installs a Kubernetes release from conda-forge, through micromamba, mamba or conda."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+from contextlib import suppress
+from pathlib import Path
+
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.processes import Process, run_program
+from wavetank.core.support.watchdog import watched_folder
+from wavetank.programs.kubernetes.releases import OLDEST_MINOR, Release, find_release
+
+INSTALLERS = ("micromamba", "mamba", "conda")
+PACKAGE = "kubernetes-server"
+_CHANNEL = ("--override-channels", "--channel", "conda-forge")
+_OTHER_FOLDER = "choose another folder with --into"
+
+
+def find_installer() -> str:
+    """Return the path of the first of ``INSTALLERS`` that is installed."""
+    # `micromamba shell init` and `conda init` define a shell function and one of these variables.
+    for name in (*INSTALLERS, os.environ.get("MAMBA_EXE", ""), os.environ.get("CONDA_EXE", "")):
+        if path := shutil.which(name):
+            return path
+    raise BadInput(
+        "found none of micromamba, mamba and conda on the PATH; install micromamba "
+        "(https://mamba.readthedocs.io), or put kube-controller-manager and kube-scheduler in a "
+        "folder yourself"
+    )
+
+
+def choose_version(installer: str, wanted: str | None) -> str:
+    """Return the newest supported version on conda-forge that matches ``1.32`` or ``1.32.2``."""
+    versions = _available_versions(installer)
+    prefix = "" if wanted is None else f"{wanted.removeprefix('v')}."
+    if matching := [each for each in versions if f"{each}.".startswith(prefix)]:
+        return matching[-1]
+    raise BadInput(
+        f"conda-forge has no supported Kubernetes {short_repr(wanted)}; "
+        f"choose from: {', '.join(versions)}"
+    )
+
+
+def _available_versions(installer: str) -> list[str]:
+    command = installer, "search", *_CHANNEL, "--json", PACKAGE
+    try:
+        answer = json.loads(run_program(*command, check=False))
+        packages = answer.get(PACKAGE) or answer["result"]["pkgs"]  # conda's form, or mamba's
+        found = {each["version"] for each in packages}
+    except (ValueError, LookupError, TypeError, AttributeError):
+        found = set()
+    numbers = (re.fullmatch(r"1\.(\d+)\.(\d+)", str(each)) for each in found)
+    ordered = sorted((int(each[1]), int(each[2])) for each in numbers if each)
+    if versions := [f"1.{minor}.{patch}" for minor, patch in ordered if minor >= OLDEST_MINOR]:
+        return versions
+    raise BadInput(
+        "found no Kubernetes release for this platform on conda-forge; check the network, and "
+        f"run `{Path(installer).name} search {' '.join(_CHANNEL)} {PACKAGE}` to see why"
+    )
+
+
+def _installed_release(folder: Path) -> Release | None:
+    """Return the release in a folder, or None if it is absent or empty. Reject other content."""
+    try:
+        if not os.path.lexists(folder) or not any(folder.iterdir()):
+            return None
+        return find_release(folder)
+    except (OSError, BadInput):
+        raise BadInput(f"{folder} exists and holds no usable release; {_OTHER_FOLDER}") from None
+
+
+def install(installer: str, version: str, folder: Path) -> Release:
+    """Install a version into a folder, unless it is there already. Never replace other content."""
+    if release := _installed_release(folder):
+        if release.version != version:
+            raise BadInput(
+                f"{folder} holds Kubernetes {release.version}, not {version}; {_OTHER_FOLDER}"
+            )
+        return release
+    existed, prefix = folder.exists(), folder.absolute()
+    try:
+        # An empty environment, because some installers' `create` refuses a folder that exists.
+        (prefix / "conda-meta").mkdir(parents=True)
+        (prefix / "conda-meta" / "history").touch()
+    except OSError as error:
+        raise BadInput(f"cannot write to {folder}: {error.strerror}; {_OTHER_FOLDER}") from None
+    command = [installer, "install", "--yes", "--quiet", "--prefix", str(prefix), *_CHANNEL]
+    try:
+        with watched_folder("wavetank-install-") as logs:
+            name = Path(installer).name
+            with Process(name, [*command, f"{PACKAGE}=={version}"], logs / "log") as process:
+                process.wait()
+        return find_release(folder)
+    except BaseException:  # a partial installation would block the next one
+        for each in list(prefix.iterdir()) if existed else [prefix]:
+            with suppress(OSError):
+                shutil.rmtree(each) if each.is_dir() and not each.is_symlink() else each.unlink()
+        raise

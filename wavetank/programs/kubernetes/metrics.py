@@ -1,0 +1,107 @@
+"""The three metrics APIs for a real autoscaler. They report the load that objects declare.
+
+They stand for servers of their own, so they read the store, and a request to them is not a step.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+from urllib.parse import unquote
+
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.api.custom import (
+    CustomResourceDefinition,
+    CustomResourceDefinitionSpec,
+    CustomResourceNames,
+    CustomResourceVersion,
+)
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.rows import KINDS
+from wavetank.model.api.selectors import matches, satisfies
+from wavetank.model.api.times import format_time
+from wavetank.model.apiserver.options import query_of
+from wavetank.model.apiserver.selecting import parse_labels
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.autoscaling.metrics import LOAD, declared, usage_of
+from wavetank.model.controllers.autoscaling.replicas import WINDOW
+from wavetank.programs.serve.handler import ServerResponse, error_response
+
+CUSTOM_METRICS = CustomResourceDefinition(
+    ObjectMeta("metricvalues.custom.metrics.k8s.io", ""),
+    CustomResourceDefinitionSpec(
+        "custom.metrics.k8s.io",
+        CustomResourceNames(plural="metricvalues", kind="MetricValue"),
+        versions=(CustomResourceVersion(name="v1beta2", served=True),),
+    ),
+)
+"""Puts the custom metrics API into discovery, where its client looks for the version."""
+
+METRICS_PATH = re.compile(r"/apis/((custom\.|external\.|)metrics\.k8s\.io/\w+)/namespaces/(.+)")
+_LIST_KINDS = {"": "PodMetrics", "custom.": "MetricValue", "external.": "ExternalMetricValue"}
+
+
+def serve_metrics(plane: ControlPlane, target: str) -> ServerResponse:
+    """Return the response to a request whose path matches ``METRICS_PATH``."""
+    path, _, query = target.partition("?")
+    api_version, api, rest = METRICS_PATH.findall(unquote(path))[0]
+    namespace, *parts = rest.split("/")
+
+    def nearby(kind: str) -> list[Any]:
+        return [each for each in plane.objects(kind) if each.metadata.namespace == namespace]
+
+    def usage(metric: str) -> dict[str, int]:
+        """Return the usage of the selected pods, which share the load of their scale target."""
+        selector = parse_labels(query_of(query).get("labelSelector", ""))
+        pods = [
+            p for p in nearby(Pod.kind) if all(satisfies(e, p.metadata.labels) for e in selector)
+        ]
+        references = (each.spec.scale_target_ref for each in nearby(HorizontalPodAutoscaler.kind))
+        targets = (
+            each
+            for to in references
+            for each in (nearby(to.kind) if to.kind in KINDS else ())
+            if each.metadata.name == to.name
+            and pods
+            and matches(getattr(each.spec, "selector", None), pods[0].metadata.labels)
+        )
+        carrier = next(targets, None) or next(iter(pods), None)
+        return dict(usage_of(carrier, pods, metric)) if carrier else {}
+
+    def loads(objects: list[Any], metric: str) -> dict[str, int]:
+        found = {each.metadata.name: declared(each, LOAD, metric) for each in objects}
+        return {name: amount for name, amount in found.items() if amount is not None}
+
+    items: list[dict[str, Any]]
+    if not api:
+        used = {resource: usage(resource) for resource in ("cpu", "memory")}
+        items = [
+            {
+                "metadata": {"name": name},
+                "window": f"{WINDOW}s",
+                "containers": [{"name": pod.spec.containers[0].name, "usage": amounts}],
+            }
+            for pod in nearby(Pod.kind)
+            for name in [pod.metadata.name]
+            if (amounts := {key: f"{of[name]}m" for key, of in used.items() if name in of})
+        ]
+    else:
+        match parts:
+            case ["pods", "*", metric]:
+                values = usage(metric)
+            case [resource, name, metric]:
+                kinds = (k for k, row in KINDS.items() if row.plural == resource.partition(".")[0])
+                named = [
+                    each for kind in kinds for each in nearby(kind) if each.metadata.name == name
+                ]
+                values = loads(named, metric)
+            case _:
+                values = loads(nearby(HorizontalPodAutoscaler.kind), parts[-1])
+        if not values:
+            return error_response(404, f"the server could not find the metric {parts[-1]}")
+        items = [{"describedObject": {"name": k}, "value": f"{v}m"} for k, v in values.items()]
+    items = [each | {"timestamp": format_time(plane.clock)} for each in items]
+    body = {"apiVersion": api_version, "kind": f"{_LIST_KINDS[api]}List", "items": items}
+    return ServerResponse(200, json.dumps(body).encode())

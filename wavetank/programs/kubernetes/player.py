@@ -1,0 +1,48 @@
+"""Plays a scenario with real components."""
+
+from __future__ import annotations
+
+from fnmatch import fnmatchcase
+
+from wavetank.model.apiserver.requests import Patch
+from wavetank.model.cluster.work import ASKING, CatchUp, Send
+from wavetank.programs.kubernetes.run import MAX_TIMER_ROUNDS, RealRun
+from wavetank.search.generation.clusters import Cluster
+from wavetank.search.scenarios.player import MAX_WORK_STEPS, Player
+
+STEPS_PER_COMPONENT = 300
+"""Further steps of work for each real component, whose requests take two steps each."""
+
+
+class RealPlayer(Player):
+    """A player whose run has real components. It cannot be forked."""
+
+    run: RealRun
+
+    def __init__(self, run: RealRun, cluster: Cluster) -> None:
+        super().__init__(run, cluster)
+
+    def _settle(self) -> None:
+        self._steps_left = MAX_WORK_STEPS + STEPS_PER_COMPONENT * len(self.run.components)
+        for _ in range(MAX_TIMER_ROUNDS):
+            self._work(str(self._steps_left))
+            if self._is_over:
+                return
+            if not self.run.run_short_timers(lambda name: not self._is_held(CatchUp(name))):
+                return
+
+    def _give_turn(self, action: CatchUp) -> None:
+        if action.process not in self.run.components:
+            super()._give_turn(action)
+        elif not self._is_held(action):
+            self.run.give_turn(action.process, self._try)
+
+    def _site_of(self, send: Send) -> str:
+        """Take a patch for an update, if that is awaited. The model often updates instead."""
+        site, plane = super()._site_of(send), self.run.world
+        request = plane.processes[send.process].running[ASKING.number(plane, send) or 0].request
+        if isinstance(request, Patch) and self._awaited and plane.is_real(send.process):
+            verb = "UpdateStatus" if request.subresource == "status" else "Update"
+            if fnmatchcase(other := site.replace(":Patch:", f":{verb}:"), self._awaited[0]):
+                return other
+        return site

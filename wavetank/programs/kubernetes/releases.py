@@ -1,0 +1,89 @@
+"""Finds the binaries of a Kubernetes release in a folder, and checks that they can be used."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+from attrs import frozen
+
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.support.processes import run_program
+
+CONTROLLER_MANAGER, SCHEDULER = "kube-controller-manager", "kube-scheduler"
+
+OLDEST_MINOR = 24
+"""The oldest supported release is 1.24."""
+
+VERSION_TIMEOUT = 60
+"""Seconds in which a program must print its version."""
+
+_VERSION = re.compile(r"^Kubernetes v?(1\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)", re.MULTILINE)
+_FIX = "`wavetank install-kubernetes` installs a release"
+
+
+@frozen
+class Release:
+    """The binaries of one release: the ``folder`` that was named, and a ``version`` like 1.34.3."""
+
+    folder: Path
+    version: str
+    controller_manager: Path
+    scheduler: Path
+
+    @property
+    def minor(self) -> int:
+        """The minor version, such as 34."""
+        return int(self.version.split(".")[1])
+
+
+def find_release(folder: str | os.PathLike[str]) -> Release:
+    """Return the release whose binaries are in ``folder`` or in its ``bin``. Paths are absolute."""
+    try:
+        return _release_in(Path(folder).expanduser())
+    except (OSError, RuntimeError) as error:  # no permission, or `~user` does not exist
+        raise BadInput(f"cannot read {folder}: {getattr(error, 'strerror', error)}") from None
+
+
+def holds_release(folder: str) -> bool:
+    """Return whether a folder, or its ``bin``, has a kube-controller-manager."""
+    return any(Path(folder, each, CONTROLLER_MANAGER).is_file() for each in ("", "bin"))
+
+
+def _release_in(named: Path) -> Release:
+    if not named.is_dir():
+        problem = "is not a folder" if named.exists() else "does not exist"
+        raise BadInput(f"{named} {problem}; name the folder with {CONTROLLER_MANAGER}; {_FIX}")
+    names = CONTROLLER_MANAGER, SCHEDULER
+    binaries = max(named, named / "bin", key=lambda f: sum((f / n).is_file() for n in names))
+    if missing := [name for name in names if not (binaries / name).is_file()]:
+        raise BadInput(f"{binaries} has no {' and no '.join(missing)}; {_FIX}")
+    version, other = (_version_of(binaries / name) for name in names)
+    if version != other:
+        raise BadInput(
+            f"{binaries} has {CONTROLLER_MANAGER} {version} but {SCHEDULER} {other}; "
+            f"both must be of one release; {_FIX}"
+        )
+    binaries = binaries.absolute()
+    release = Release(named.absolute(), version, binaries / names[0], binaries / names[1])
+    if release.minor < OLDEST_MINOR:
+        raise BadInput(
+            f"{named} has Kubernetes {version}, but 1.{OLDEST_MINOR} or later is needed; {_FIX}"
+        )
+    return release
+
+
+def _version_of(program: Path) -> str:
+    if not os.access(program, os.X_OK):
+        raise BadInput(f"{program} is not executable; run `chmod +x` on it")
+    try:
+        output = run_program(str(program.absolute()), "--version", timeout=VERSION_TIMEOUT)
+    except BadInput as error:
+        raise BadInput(f"{error}; {_FIX} for this machine") from None
+    if (found := _VERSION.search(output)) is None:
+        raise BadInput(
+            f"`{program} --version` printed {short_repr(output.strip())}, not a version such as "
+            f"'Kubernetes v1.34.3'; {_FIX}"
+        )
+    return found[1]

@@ -1,0 +1,360 @@
+"""The cluster of one operator run: handles requests with their faults, and checks the invariants.
+
+It is a :class:`Session`, as in ``wavetank serve``, so every run is a trace. It has no connections
+and schedules nothing, so it serves an operator on simulated time and one in a real process alike.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from functools import lru_cache
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.runs.run import Run
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.trace import Trace
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.served.final_state import (
+    IGNORED_KINDS,
+    Entries,
+    final_state,
+)
+from wavetank.invariants.served.operators import (
+    summarize_operator_objects,
+)
+from wavetank.model.apiserver.rendering import HttpResponse
+from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.failures import HealNode
+from wavetank.model.cluster.operators import OPERATOR, USER, LeaveAlone
+from wavetank.model.cluster.servers import RestartServer
+from wavetank.model.cluster.work import Restart
+from wavetank.model.same import Same
+from wavetank.programs.operators.mock_calls import MockCalls
+from wavetank.programs.operators.permissions import Permissions
+from wavetank.programs.operators.records import RunRecords
+from wavetank.programs.operators.request_text import (
+    describe_error,
+    describe_missing,
+    describe_target,
+    describe_unanswered,
+)
+from wavetank.programs.operators.user_operations import MERGE_PATCH, UserOperation
+from wavetank.programs.serve.cluster import with_faults
+from wavetank.programs.serve.discovery import served_kinds
+from wavetank.programs.serve.fault_schedule import (
+    HISTORY,
+    READS,
+    WRITES,
+    EventCounts,
+    FaultSchedule,
+    InjectedFault,
+    inapplicable_faults,
+)
+from wavetank.programs.serve.faults import apply_fault, lagging_server, request_shape, touch_object
+from wavetank.programs.serve.handler import (
+    IncomingRequest,
+    ServerResponse,
+    WatchStream,
+    error_response,
+    handle_request,
+)
+from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session
+
+BUILTIN_INVARIANTS_PREFIX = "wavetank.invariants."
+"""Module prefix of the built-in invariants."""
+
+REJECTED_REQUEST = "operator_requests_eventually_succeed"
+UP_TO_DATE = "operator_keeps_children_up_to_date"
+
+WRONG_END = (
+    REJECTED_REQUEST,
+    UP_TO_DATE,
+    "operator_recreates_deleted_children",
+    "operator_eventually_removes_its_finalizer",
+)
+"""A fault-free run that violates one of these invariants is no reference for other runs."""
+
+_FROZEN_SERVER = lagging_server(SPARE_SERVER_LAGS[-1])
+
+
+@lru_cache(maxsize=8)
+def _with_spare_servers(config: Same[Any]) -> Any:
+    """Return the same object for each run, so that the initial state is built only once."""
+    return with_faults(config.it, spare=len(SPARE_SERVER_LAGS))
+
+
+class OperatorCluster(RunRecords):
+    """The cluster side of one operator run.
+
+    - ``is_cut_short``: whether the run was stopped before its end, which then cannot be compared.
+    - ``state_before_rest``: the objects at the time when the faults stopped.
+    - ``fresh``: what a run from a fresh start requires of this one, as JSON, or "".
+    - ``is_old``: whether the version before an upgrade runs. Its role is unknown and not enforced.
+    - ``counts_at_upgrade``: the events that faults could have hit while that version ran.
+    - ``selected``: the names of the invariants that count, or None for all.
+    """
+
+    def __init__(
+        self, config: Any, fate: FaultSchedule, clock: Callable[[], float], quiet_period: float
+    ) -> None:
+        super().__init__(Session(_with_spare_servers(Same(config))), config, clock, quiet_period)
+        self.session.alter = lambda call: self.admit(self._altered(call))
+        self.fate, self.permissions = fate, Permissions(config)
+        self.mocks = MockCalls(self)
+        self.fresh, self.is_old = "", False
+        self.counts_at_upgrade: EventCounts = {}
+        self.is_cut_short = False
+        self.state_before_rest: Entries = []
+        self.selected: Collection[str] | None = None
+        self._odd: InjectedFault | None = None
+        self._server = self._cache_server = ""
+        self._frozen_by: InjectedFault | None = None
+        self.session.settle()
+        self._revision_seen = self.session.plane.store.revision
+
+    # -- The operator's requests ------------------------------------------------------------------
+
+    def respond(
+        self, request: IncomingRequest
+    ) -> tuple[ServerResponse | WatchStream, InjectedFault | None]:
+        """Handle a request of the operator. Return the response and the injected fault, if any.
+
+        The caller delays the response for ``slow``, and kills the operator instead of responding
+        for ``killed`` and ``elsewhere``. All other faults have been applied.
+        """
+        if (mocked := self.mocks.respond(request)) is not None:
+            return mocked
+        path = request.target.partition("?")[0]
+        is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
+        request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
+        request = evolve(request, user=None if self.is_old else self.permissions.user)
+        shape, fault = request_shape(request.method, request.target), None
+        if is_resource_path and self._may_fail(request):
+            sort = READS if request.method in ("GET", "HEAD") else WRITES
+            fault = self.fate.of(sort, shape, tuple(inapplicable_faults(shape)))
+        self._odd = fault
+        self._notice_changes()
+        if fault is not None and fault.what == "conflict":
+            touch_object(self.session, path, self.admit)
+            self._odd = None  # the API server decides whether the request conflicts
+        self.session.seen = ()
+        try:
+            answer = handle_request(self.session, request)
+        except Exception as error:
+            answer = error_response(
+                500, f"internal error in the simulated API server: {type(error).__name__}: {error}"
+            )
+        revision, self._revision_seen = self._revision_seen, self.session.plane.store.revision
+        self.permissions.observe(self.session, answer)
+        writes = len(self.writes)
+        self._note(request, answer, fault, self._record_writes())
+        if len(self.writes) > writes:
+            self.crash_points.append((shape, self.fate.counts[WRITES, shape]))
+        target = describe_target(request, self._rows())
+        if is_resource_path and fault is None:
+            self.failures.note_response(
+                request, answer, target, lambda: self._is_served(path, target)
+            )
+        if self._revision_seen > revision:
+            self.failures.note_write(target)
+            if request.method in ("POST", "DELETE") and target.split()[0] not in IGNORED_KINDS:
+                self._may_freeze(shape, revision)
+                self._deleted |= {shape: target} if request.method == "DELETE" else {}
+        code = answer.code if isinstance(answer, ServerResponse) else 200
+        is_needed = code == 404 and is_resource_path and request.method != "DELETE"
+        if is_needed and (name := describe_missing(request, self._rows())):
+            self._not_found[name], self._needs[name] = self.clock(), target
+        if code == 501:  # exec, logs, port forwarding
+            self.note_refusal(describe_unanswered(path))
+        if fault is not None and fault.what == "elsewhere":
+            self._server = lagging_server(fault.seconds)
+        return answer, fault
+
+    def _may_fail(self, request: IncomingRequest) -> bool:
+        return "selfsubject" not in request.target.partition("?")[0]
+
+    def admit(self, call: Call) -> Call:
+        """Return a request with the responses of the operator's webhooks, if it can serve any."""
+        return call
+
+    def _altered(self, call: Call) -> Call:
+        """Apply the current fault and the choice of API server to a request from the operator."""
+        if call.client != OPERATOR:
+            return call
+        is_cached = request_shape(call.method, call.path).endswith("?resourceVersion=0")
+        server = self._cache_server if is_cached and self._cache_server else self._server
+        return apply_fault(evolve(call, server=server), self._odd)
+
+    def _is_served(self, path: str, target: str) -> bool:
+        """Return False for a removed API version, or a subresource that an object does not have."""
+        subresource, _, name = target.rpartition(" of ")
+        if subresource and name in self._stored_names():
+            return False
+        version = "/".join(path.split("/")[2:4]) if path.startswith("/apis/") else "v1"
+        served = {row.api_version for row in served_kinds(self.session.definitions())}
+        group = version.partition("/")[0]
+        is_known = "." not in group or any(each.startswith(f"{group}/") for each in served)
+        return version in served or not is_known
+
+    def _notice_changes(self) -> None:
+        """Tell ``failures`` what others have changed since the operator's last request."""
+        store = self.session.plane.store
+        events = store.events_after(self._revision_seen)
+        self._revision_seen = store.revision
+        if any(each.current.value.kind not in (*IGNORED_KINDS, "Node") for each in events):
+            self.failures.note_change()
+
+    def _may_freeze(self, event: str, revision: int) -> None:
+        """Stop the cache of a spare API server at ``revision``, if the schedule says so."""
+        fault = self.fate.of(HISTORY, event, ("elsewhere", "stale") if self._frozen_by else ())
+        if fault is not None:
+            self._frozen_by, self.session.frozen[_FROZEN_SERVER] = fault, revision
+            self.tell("  ! the cache of a second API server stops just before this")
+
+    def use_frozen_server(self) -> InjectedFault | None:
+        """Send the operator to the API server whose cache has stopped, and return that fault.
+
+        For ``elsewhere``, the caller restarts the operator.
+        """
+        fault = self._frozen_by
+        if fault is None or self._cache_server or self.fate.is_over:
+            return None
+        self._cache_server = _FROZEN_SERVER
+        self._server = _FROZEN_SERVER if fault.what == "elsewhere" else self._server
+        self.tell(f"  ! {fault.said}")
+        return fault
+
+    # -- User operations --------------------------------------------------------------------------
+
+    def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
+        """Send a user's request. Return whether it conflicts, so that the user must try again."""
+        if operation.method == "DELETE":
+            self._existed |= self._stored_names()
+        if not self._operations and not self._starts_with_resource:
+            self._made_at_start = len(self.created)
+        self._operations += 1
+        revision = self.session.plane.store.revision
+        kind = MERGE_PATCH if operation.method == "PATCH" else "application/json"
+        answer = self.session.call(
+            Call(USER, operation.method, operation.path, content_type=kind, body=operation.body)
+        )
+        self.log.append(f"{self.clock():.3f} the user {operation.words}")
+        code = answer.code if isinstance(answer, HttpResponse) else 200
+        if not is_retry or code != 409:
+            failure = f" and gets HTTP {code}" if code >= 400 else ""
+            self.tell(f"a user {operation.words}{failure}{', and retries' * (code == 409)}")
+        if isinstance(answer, HttpResponse) and code >= 400:
+            message = (answer.body or {}).get("message")
+            self.rejected[operation] = code, describe_error(operation.path, code, message)
+        else:
+            self.rejected.pop(operation, None)
+            self.failures.rejections.clear()
+            self._may_freeze(f"user {operation.method} {operation.path}", revision)
+        return code == 409
+
+    # -- End of the run ---------------------------------------------------------------------------
+
+    def end_faults(self) -> None:
+        """Stop injecting faults, heal the nodes, and restart crashed components."""
+        self.fate.is_over, self.session.lags = True, False
+        self.state_before_rest = self.final_state()
+        if self._is_disturbed:
+            self.failures.note_change()
+        plane = self.session.plane
+        for action in (
+            *map(HealNode, plane.cut),
+            *map(RestartServer, plane.servers),
+            *map(Restart, plane.names),
+        ):
+            self.session.take(action)
+
+    def finish(self) -> None:
+        """Record that the run ends now."""
+        self._ended = self.clock()
+        self._notice_changes()
+        self.failures.follow_log()
+
+    @property
+    def _is_disturbed(self) -> bool:
+        return bool(self.fate.struck)
+
+    def final_state(self, also: Collection[str] | None = None) -> Entries:
+        """Return the custom resources, the operator's objects, and those named in ``also``.
+
+        By default these are the objects that the operator has updated.
+        """
+        names = self.changed if also is None else also
+        return final_state(self.session.plane, self.made, names) + self.mocks.entries()
+
+    def present(self) -> dict[str, Any]:
+        """Return the operator's objects that currently exist."""
+        return summarize_operator_objects(self.session.plane, self.made)
+
+    def judge(self, undisturbed: str) -> None:
+        """Check the final state against ``undisturbed``, an expectation as JSON ("" for none).
+
+        The user's own ``eventually`` invariants must also be satisfied by now.
+        """
+        self.mocks.record_state()
+        run = self.session.run
+        stored = self._stored_names()
+        rejected = tuple(
+            each.words
+            for each in self.failures.rejected_for_ever(is_disturbed=self._is_disturbed)
+            if each.is_due(exists=each.target.rpartition(" of ")[2] in stored)
+        )
+        seconds = int(self.quiet_period)
+        end = LeaveAlone(seconds, self.recent_writes, undisturbed, self.fresh, rejected)
+        end = evolve(end, election_errors=tuple(self.election_errors))
+        run.step(evolve(end, expired=self._expired_certificates()))
+        unmet = tuple(
+            Finding(each.invariant, each.missing)
+            for each in run.checker.reached(run.world, run.readings)
+            if each.missing
+            and not each.invariant.check.__module__.startswith(BUILTIN_INVARIANTS_PREFIX)
+        )
+        run.set_outcome(run.findings + unmet, run.calm)
+
+    def _expired_certificates(self) -> tuple[str, ...]:
+        return ()
+
+    def keep_findings(self, names: Collection[str]) -> None:
+        """Drop the findings about the final state, except those of the named invariants."""
+        run = self.session.run
+        run.set_outcome((each for each in run.findings if each.invariant.name in names), run.calm)
+
+    @property
+    def is_wrong(self) -> bool:
+        """Whether the run has ended in a state that no other run should be held to."""
+        return any(each.invariant.name in WRONG_END for each in self.session.run.findings)
+
+    @property
+    def broken(self) -> tuple[str, ...]:
+        """The names of the invariants violated during the run or in its final state."""
+        ended = [each.invariant.name for each in self.session.run.findings]
+        ended.sort(key=lambda name: name != REJECTED_REQUEST)  # it is the cause of the others
+        names = (*(each.trace.invariant for each in self.session.broken), *ended)
+        return tuple(name for name in names if self.selected is None or name in self.selected)
+
+    def evidence(self, invariant: str) -> tuple[str, ...]:
+        """Return the evidence for the violation of ``invariant``."""
+        for each in self.session.broken:
+            if each.trace.invariant == invariant:
+                return each.trace.evidence
+        found = self.session.run.findings
+        return next(each.evidence for each in found if each.invariant.name == invariant)
+
+    @property
+    def _is_worth_digests(self) -> bool:
+        return True
+
+    def trace(self, invariant: str) -> Trace:
+        """Return the trace up to the violation of ``invariant``."""
+        for each in self.session.broken:
+            if each.trace.invariant == invariant:
+                return each.trace
+        run = Run.resume(self.session.run)
+        run.set_outcome(each for each in run.findings if each.invariant.name == invariant)
+        return build_trace(run, None, "operator", None, digested=self._is_worth_digests)

@@ -1,0 +1,229 @@
+"""The server's side of Kubernetes' remote command protocol, over WebSocket and SPDY/3.1.
+
+kubectl tries WebSocket and falls back to SPDY, but client-go leaves that choice to its caller, and
+many operators use only ``NewSPDYExecutor``. A command runs once, with all its input, so nothing is
+interactive. SPDY streams are told apart by the order in which client-go opens them
+(``tools/remotecommand/v2.go``), not by their compressed headers.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import struct
+import zlib
+from base64 import b64encode
+from collections.abc import Callable
+from hashlib import sha1
+from importlib.util import find_spec
+from urllib.parse import parse_qsl
+
+from attrs import evolve, frozen
+
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.operators.timer_queue import TimerQueue
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
+
+EXEC_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/pods/([^/]+)/exec")
+
+RUN = "RUN"
+"""The method of the request that runs the command. Its body is the standard input."""
+
+STDIN_TIMEOUT_S = 10.0
+"""Seconds without input after which a command runs although its input is still open."""
+
+STDIN, STDOUT, STDERR, ERROR, RESIZE, CLOSE = 0, 1, 2, 3, 4, 255
+_V4, _V5 = "v4.channel.k8s.io", "v5.channel.k8s.io"
+_WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+_SPDY_CONTROL, _SYN_STREAM, _SYN_REPLY, _PING, _FIN = 0x8003, 1, 2, 6, 1
+_CHUNK_BYTES = 16 * 1024
+
+
+@frozen
+class CommandResult(ServerResponse):
+    """The response to :data:`RUN`, whose ``content`` is the standard output."""
+
+    exit_code: int = 0
+    stderr: bytes = b""
+
+
+def handshake(request: IncomingRequest) -> ServerResponse:
+    """Return the response that upgrades the connection, or an error."""
+    upgrade, headers = request.headers.get("upgrade", "").lower(), request.headers
+    offered = headers.get("sec-websocket-protocol", "")
+    if upgrade == "spdy/3.1":
+        chosen = {"Upgrade": "SPDY/3.1", "X-Stream-Protocol-Version": _V4}
+    elif upgrade == "websocket" and (_V4 in offered or _V5 in offered):
+        if find_spec("wsproto") is None:
+            raise BadInput("mock_exec needs wsproto, which is not installed: pip install wsproto")
+        key = (headers.get("sec-websocket-key", "") + _WEBSOCKET_GUID).encode()
+        chosen = {
+            "Upgrade": "websocket",
+            "Sec-WebSocket-Accept": b64encode(sha1(key, usedforsecurity=False).digest()).decode(),
+            "Sec-WebSocket-Protocol": _V5 if _V5 in offered else _V4,
+        }
+    else:
+        return error_response(400, f"Upgrade request required: SPDY/3.1, or WebSocket with {_V4}")
+    return ServerResponse(101, b"", headers=(("Connection", "Upgrade"), *chosen.items()))
+
+
+def open_stream(
+    talk: ServerConnection,
+    request: IncomingRequest,
+    upgrade: ServerResponse,
+    ask: Callable[[ServerConnection, IncomingRequest], None],
+    agenda: TimerQueue,
+) -> None:
+    """Send the ``upgrade``, collect the input, and ``ask`` for the command to run."""
+    kind = _Spdy if ("Upgrade", "SPDY/3.1") in upgrade.headers else _WebSocket
+    stream = kind(talk, request, ask, agenda)
+    talk.upgrade(upgrade, stream.receive)
+    stream.begin()
+
+
+class _Stream(ServerConnection):
+    """One command on an upgraded connection. Subclasses have the framing."""
+
+    def __init__(
+        self,
+        talk: ServerConnection,
+        request: IncomingRequest,
+        ask: Callable[[ServerConnection, IncomingRequest], None],
+        agenda: TimerQueue,
+    ) -> None:
+        super().__init__(ask, talk.write, talk.end)
+        self._request, self._agenda = request, agenda
+        query = parse_qsl(request.target.partition("?")[2])
+        on = {name for name, value in query if value.lower() not in ("0", "false")}
+        on -= {"stderr"} if "tty" in on else set()
+        names = {"stdin": STDIN, "stdout": STDOUT, "stderr": STDERR, "tty": RESIZE}
+        self._channels = [ERROR, *(number for name, number in names.items() if name in on)]
+        self._stdin, self._has_run = b"", False
+
+    def begin(self) -> None:
+        """Prepare to receive frames."""
+        raise NotImplementedError
+
+    def _emit(self, channel: int, data: bytes) -> None:
+        raise NotImplementedError
+
+    def _say_goodbye(self) -> None:
+        raise NotImplementedError
+
+    def _take_input(self, data: bytes = b"", *, is_last: bool = False) -> None:
+        self._stdin += data
+        if is_last or STDIN not in self._channels:
+            self._run(self._stdin)
+        else:
+            stdin = self._stdin
+            self._agenda.after(STDIN_TIMEOUT_S, lambda: self._run(stdin))
+
+    def _run(self, stdin: bytes) -> None:
+        if not self._has_run and stdin == self._stdin:
+            self._has_run = True
+            self._ask(self, evolve(self._request, method=RUN, body=stdin))
+
+    def answer(self, answer: ServerResponse) -> None:
+        """Send the command's output and status, or the error that kept it from running."""
+        outputs = {ERROR: answer.content}
+        if isinstance(answer, CommandResult):
+            outputs = {STDOUT: answer.content, STDERR: answer.stderr, ERROR: _status(answer)}
+        for channel, data in outputs.items():
+            for start in range(0, len(data) if channel in self._channels else 0, _CHUNK_BYTES):
+                self._emit(channel, data[start : start + _CHUNK_BYTES])
+        self._say_goodbye()
+
+
+def _status(result: CommandResult) -> bytes:
+    failure = {
+        "status": "Failure",
+        "message": f"command terminated with non-zero exit code: {result.exit_code}",
+        "reason": "NonZeroExitCode",
+        "details": {"causes": [{"reason": "ExitCode", "message": str(result.exit_code)}]},
+    }
+    status = failure if result.exit_code else {"status": "Success"}
+    return json.dumps({"metadata": {}, **status}).encode()
+
+
+class _WebSocket(_Stream):
+    """Each message starts with the number of its channel."""
+
+    def begin(self) -> None:
+        from wsproto.connection import Connection, ConnectionType
+
+        self._frames, self._message = Connection(ConnectionType.SERVER), b""
+        self._take_input()
+
+    def receive(self, data: bytes) -> None:
+        from wsproto import events
+        from wsproto.connection import ConnectionState
+
+        self._frames.receive_data(data)
+        for event in self._frames.events():
+            if isinstance(event, events.CloseConnection):
+                self._take_input(is_last=True)
+                self.end()
+                return
+            if isinstance(event, events.Ping) and self._frames.state is ConnectionState.OPEN:
+                self._send(self._frames.send(event.response()))
+            elif isinstance(event, events.Message):
+                part = event.data
+                self._message += part.encode() if isinstance(part, str) else bytes(part)
+                if event.message_finished:
+                    message, self._message = self._message, b""
+                    if message == bytes((CLOSE, STDIN)):
+                        self._take_input(is_last=True)
+                    elif message.startswith(bytes((STDIN,))):
+                        self._take_input(message[1:])
+
+    def _emit(self, channel: int, data: bytes) -> None:
+        from wsproto.events import BytesMessage
+
+        if not self.is_closed:
+            self._send(self._frames.send(BytesMessage(bytes((channel,)) + data)))
+
+    def _say_goodbye(self) -> None:
+        from wsproto.events import CloseConnection
+
+        if not self.is_closed:
+            self._send(self._frames.send(CloseConnection(1000)))
+            self.end()
+
+
+class _Spdy(_Stream):
+    """Each channel is a stream. The client closes the connection when all have ended."""
+
+    def begin(self) -> None:
+        self._unread, self._headers = b"", zlib.compressobj()
+        self._streams: dict[int, int] = {}
+
+    def receive(self, data: bytes) -> None:
+        self._unread += data
+        while len(self._unread) >= (end := 8 + int.from_bytes(self._unread[5:8])):
+            frame, self._unread = self._unread[:end], self._unread[end:]
+            marker, kind = struct.unpack("!HH", frame[:4])
+            if marker == _SPDY_CONTROL and kind == _PING:
+                self._send(frame)
+            elif marker == _SPDY_CONTROL and kind == _SYN_STREAM:
+                self._accept(frame[8:12])
+            elif int.from_bytes(frame[:4]) == self._streams.get(STDIN):
+                self._take_input(frame[8:], is_last=bool(frame[4] & _FIN))
+
+    def _accept(self, stream: bytes) -> None:
+        for channel in self._channels[len(self._streams) :][:1]:
+            self._streams[channel] = int.from_bytes(stream)
+            no_headers = self._headers.compress(bytes(4)) + self._headers.flush(zlib.Z_SYNC_FLUSH)
+            self._frame(_SPDY_CONTROL << 16 | _SYN_REPLY, 0, stream + no_headers)
+            if len(self._streams) == len(self._channels):
+                self._take_input()
+
+    def _frame(self, head: int, flags: int, data: bytes) -> None:
+        self._send(struct.pack("!II", head, flags << 24 | len(data)) + data)
+
+    def _emit(self, channel: int, data: bytes) -> None:
+        self._frame(self._streams[channel], 0, data)
+
+    def _say_goodbye(self) -> None:
+        for stream in self._streams.values():
+            self._frame(stream, _FIN, b"")

@@ -1,0 +1,182 @@
+"""Starts and stops the fork server that forks a process for each start of a Python operator."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import weakref
+from contextlib import suppress
+from importlib.util import find_spec
+from pathlib import Path
+from select import select
+from shutil import rmtree
+from time import sleep
+from typing import Any
+
+import wavetank
+from wavetank.core.support.errors import BadInput
+from wavetank.model.assembled.served import BEGINS
+from wavetank.programs.operators.mocks import HTTP, has_mocks
+from wavetank.programs.operators.process.group import sleeping_members
+from wavetank.programs.operators.program import OperatorProgram
+from wavetank.programs.operators.python_pod import PodSettings
+from wavetank.programs.operators.sandbox.channel import Channel
+from wavetank.programs.operators.sandbox.libraries import Imports
+from wavetank.programs.operators.sandbox.network import HOST, PORT
+from wavetank.programs.serve.cluster import build_kubeconfig
+
+UNRESPONSIVE_AFTER_S = 300
+"""Real seconds after which an operator that neither finishes computing nor waits is given up."""
+
+MAX_BLOCKED_S = 2.0
+"""Real seconds for which one operator process may sleep outside the simulated scheduler.
+
+Time in which it computes, or waits for a CPU or a disk, does not count.
+"""
+
+_SAMPLE_S = 0.1
+_SANDBOX = str(Path(__file__).with_name("sandbox"))
+
+MAX_OUTPUT_BYTES = 64 * 1024
+"""How much of the end of the operator's output is kept for each run."""
+
+_BOOTSTRAP = (
+    "import sys; sys.path.insert(0, sys.argv[1]); "
+    "from wavetank.programs.operators.sandbox.main import serve; del sys.path[0]; "
+    "serve(*map(int, sys.argv[2:]))"
+)
+_REMOVED_VARIABLES = ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "KUBERNETES_SERVICE_", "PYTEST_")
+
+
+class ForkServer:
+    """A running fork server for one operator. It stops when this object is closed or collected.
+
+    ``libraries`` are imported in the server before the next fork.
+    """
+
+    def __init__(self, program: OperatorProgram) -> None:
+        path = program.path
+        if path is not None and not path.is_file():
+            raise BadInput(f"{program.name}: no such file; expected a Python file or a module")
+        if find_spec("time_machine") is None:
+            raise BadInput(
+                "--operator needs time-machine, which is not installed: pip install time-machine"
+            )
+        if not hasattr(os, "fork"):
+            raise BadInput("--operator needs fork(), which this system lacks; use Linux or macOS")
+        self._name = program.name
+        self.libraries: list[Imports] = []
+        folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
+        kubeconfig, namespace = folder / "kubeconfig", folder / "namespace"
+        kubeconfig.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), "utf-8")
+        self.program, self._namespace_file = program, namespace
+        inherited = {
+            k: v for k, v in os.environ.items() if not k.upper().startswith(_REMOVED_VARIABLES)
+        }
+        (their_reading, writing), (reading, their_writing) = os.pipe(), os.pipe()
+        theirs = their_reading, their_writing
+        self._output = os.open(folder / "output", os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600)
+        process = subprocess.Popen(
+            [
+                sys.executable,
+                "-P",  # the working directory may contain an operator.py
+                "-c",
+                _BOOTSTRAP,
+                str(Path(wavetank.__file__).parents[1]),
+                *map(str, theirs),
+            ],
+            env={
+                **inherited,
+                "KUBECONFIG": str(kubeconfig),
+                "PYTHONHASHSEED": "0",
+                "PYTHONUNBUFFERED": "1",
+            },
+            stdin=subprocess.DEVNULL,
+            stdout=self._output,
+            stderr=self._output,
+            pass_fds=theirs,
+            start_new_session=True,
+        )
+        for each in theirs:
+            os.close(each)
+        self._pid, self._blocked = process.pid, 0.0
+        self.channel = Channel(reading, writing)
+        self.close = weakref.finalize(
+            self, _stop, os.getpid(), process, (reading, writing, self._output), folder
+        )
+        self.channel.send(program.name, path and str(path.resolve()), BEGINS, str(namespace))
+
+    def fork(self, now: float, seed: str, pod: PodSettings) -> None:
+        """Start an operator process at the simulated time ``now``."""
+        libraries, self.libraries = self.libraries, []
+        self._blocked = 0.0
+        self._namespace_file.write_text(pod.namespace, "utf-8")
+        self.channel.send(now, seed, libraries, has_mocks(HTTP), pod.variables, pod.watched)
+
+    def receive(self) -> Any:
+        """Return the next message. Raises ``BadInput`` if none comes."""
+        waited = 0.0
+        while not select([self.channel.reading], [], [], _SAMPLE_S)[0]:
+            waited += _SAMPLE_S
+            sleepers = sleeping_members(self._pid)
+            if sleepers and not select([self.channel.reading], [], [], 0)[0]:
+                self._blocked += _SAMPLE_S
+            if self._blocked >= MAX_BLOCKED_S or waited >= UNRESPONSIVE_AFTER_S:
+                raise BadInput(
+                    f"{self._name}: the operator is blocked{self._place(sleepers)} in a call that "
+                    "is not simulated, such as an event loop or a lock of a C extension; use "
+                    "asyncio or threading there, or test it as a command: --operator -- COMMAND"
+                )
+        try:
+            return self.channel.receive()
+        except EOFError:
+            last = "".join(f": {each}" for each in self.take_output()[-1:])
+            raise BadInput(
+                f"{self._name}: the operator's fork server ended unexpectedly{last}"
+            ) from None
+
+    def _place(self, processes: list[int]) -> str:
+        """Return `` at FILE:LINE`` for the thread that does not wait in the scheduler, or ""."""
+        self.take_output()
+        with suppress(OSError, ValueError):
+            os.kill(max(processes, key=lambda each: each != self._pid), signal.SIGUSR2)
+        dump = ""
+        for _ in range(round(UNRESPONSIVE_AFTER_S / _SAMPLE_S) if processes else 0):
+            sleep(_SAMPLE_S)
+            if sleeping_members(self._pid):  # it has printed its stacks
+                dump = "\n".join(self.take_output())
+                break
+        for file, line in re.findall(r'first\):\s+File "(.+?)", line (\d+)', dump):
+            if not file.startswith(_SANDBOX):
+                short = file.rpartition(f"-packages{os.sep}")[2]
+                return f" at {short.removeprefix(f'{Path.cwd()}{os.sep}')}:{line}"
+        return ""
+
+    def output_from(self, offset: int) -> bytes:
+        """Return what the operator has printed in this run, from ``offset`` on."""
+        return os.pread(self._output, max(0, os.fstat(self._output).st_size - offset), offset)
+
+    def take_output(self) -> tuple[str, ...]:
+        """Return the last lines that the operator has printed since the previous call."""
+        start = max(0, os.fstat(self._output).st_size - MAX_OUTPUT_BYTES)
+        text = os.pread(self._output, MAX_OUTPUT_BYTES, start).decode(errors="replace")
+        os.ftruncate(self._output, 0)
+        return tuple(text.splitlines())
+
+
+def _stop(
+    owner: int, process: subprocess.Popen[bytes], descriptors: tuple[int, ...], folder: Path
+) -> None:
+    if os.getpid() != owner:
+        return
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
+    for each in descriptors:
+        os.close(each)
+    rmtree(folder, ignore_errors=True)

@@ -1,0 +1,315 @@
+"""Searches for a run in which a real operator violates an invariant, and shrinks that run.
+
+A run is determined by its user operations, its injected faults and a seed. The invariants are those
+of the ``served`` model. The search does not depend on how the operator runs: see ``interface.py``.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection, Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.invariants.renamed import present_names
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.programs.operators.cluster import WRONG_END
+from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
+from wavetank.programs.operators.oracle import Oracle
+from wavetank.programs.operators.permissions import MissingRule
+from wavetank.programs.operators.plan import OperatorPlan, attach_plan
+from wavetank.programs.operators.program import OperatorProgram
+from wavetank.programs.operators.results import OperatorCounterexample as OperatorCounterexample
+from wavetank.programs.operators.results import OperatorHuntResult as OperatorHuntResult
+from wavetank.programs.operators.retest import OperatorReplayResult as OperatorReplayResult
+from wavetank.programs.operators.retest import first_difference as first_difference
+from wavetank.programs.operators.retest import replay_with_operator as replay_with_operator
+from wavetank.programs.operators.runner import PythonRunner, runner_of
+from wavetank.programs.operators.screening import (
+    Screening,
+    refuse_idle_operator,
+    refuse_incomplete_input,
+)
+from wavetank.programs.operators.search_order import Attempt as Attempt
+from wavetank.programs.operators.search_order import SearchOrder
+from wavetank.programs.operators.shrinking import shrink_candidates, symptoms_of
+from wavetank.programs.operators.summary import Coverage
+from wavetank.programs.operators.user_operations import GeneratedUser, User
+from wavetank.programs.operators.volume_expansion import with_expansion
+from wavetank.programs.serve.fault_schedule import (
+    FAILOVER,
+    FAULT_TYPES,
+    LEADER_LOSS,
+    FaultSchedule,
+    InjectedFault,
+)
+from wavetank.programs.serve.unenforced import uncalled_webhooks
+from wavetank.search.hunts.budget import Budget
+
+MAX_SHRINK_RUNS = 60
+"""Maximum number of runs spent on shrinking."""
+
+RESYNC_PATIENCE_S = 900
+"""Extra simulated seconds in which an operator may repair a wrong final state."""
+
+_MAY_HEAL = (
+    "operator_converges_to_fault_free_state",
+    "operator_leaves_no_orphaned_objects",
+    *WRONG_END,
+)
+
+
+class OperatorHunt:
+    """A search for bugs in one operator.
+
+    - ``program``: a Python operator, or the runner of any other.
+    - ``config``: the cluster, including the custom resources that users create.
+    - ``without``: the names of the fault types that are not injected (see ``FAULT_TYPES``).
+    - ``user``: the source of user operations; by default they are generated from ``config``.
+    - ``invariants``: the names of the invariants that count, or None for all.
+    - ``has_upgrade``: whether the runner has an old version, from which upgrades are tested.
+    """
+
+    oracle_type = Oracle
+
+    def __init__(
+        self,
+        program: OperatorProgram | OperatorRunner,
+        config: KubeConfig,
+        without: tuple[str, ...] = (),
+        *,
+        user: User | None = None,
+        invariants: Collection[str] | None = None,
+        has_upgrade: bool = False,
+    ) -> None:
+        self.program, self.runner, self.full = program, runner_of(program), config
+        self.without = (*without, LEADER_LOSS.what)  # etcd is a single store here
+        if isinstance(self.runner, PythonRunner):
+            self.without += (FAILOVER.what,)
+        self.user = user or GeneratedUser(config)
+        self.invariants = None if invariants is None else present_names(invariants)
+        self.config = evolve(config, objects=with_expansion(self.user.initial_objects))
+        if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
+            self.config = evolve(self.config, nodes=config.nodes[:1])
+        self.oracle = self.oracle_type(
+            lambda plan, each: self.run(plan, plan.oddities, each), self.config
+        )
+        self.runs = self.steps = self.undecided = 0
+        self.refused: dict[str, None] = {}
+        self.unanswered: dict[str, None] = {}
+        self.missing_rules: set[MissingRule] = set()
+        self.skipped_fault = ""
+        self.notes = {
+            f"not tested: {text}": None for o in config.objects for text in uncalled_webhooks(o)
+        }
+        self.has_injected = self._has_effects = self._is_screened = False
+        self.screening = Screening(self.user, self.oracle)
+        self._first: OperatorRun | None = None
+        self._order = SearchOrder(
+            self.user, self.oracle, self.without, self.screening, has_upgrade=has_upgrade
+        )
+        self._single_faults = self._random_runs = 0
+
+    def run(
+        self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None, config: Any = None
+    ) -> OperatorRun:
+        """Run the plan's user operations with the ``given`` faults (None: random ones)."""
+        fate = FaultSchedule(plan.seed, given, without=self.without)
+        outcome = self.runner.run(config or self.config, plan.errands, fate)
+        outcome.tank.selected = self.invariants
+        self._has_effects |= outcome.tank.last_effect is not None
+        self._first = self._first or outcome
+        self.skipped_fault = outcome.tank.skipped_fault or self.skipped_fault
+        self.runs += 1
+        self.steps += len(outcome.tank.session.run.actions)
+        self.refused |= dict.fromkeys(outcome.tank.refused)
+        self.missing_rules |= outcome.tank.permissions.missing
+        return outcome
+
+    def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
+        """Run like :meth:`run`, then compare the final state with that of fault-free runs."""
+        is_first, self._is_screened = not self._is_screened, True
+        outcome = self.oracle.fault_free(plan)
+        if is_first and not (outcome.tank.is_wrong or outcome.tank.session.broken):
+            refuse_incomplete_input(self.runner.name, outcome)
+            self._refuse_what_does_nothing(outcome)
+        if given == ():
+            is_decided = self.oracle.can_judge(outcome) and not outcome.tank.is_cut_short
+        else:
+            outcome = self.run(plan, given)
+            is_decided = self.oracle.judge(plan, outcome)
+            self.has_injected |= bool(outcome.oddities) and not outcome.tank.skipped_fault
+        self.undecided += not is_decided
+        if plan.errands in self._order.operations:
+            self.notes |= dict.fromkeys(outcome.tank.notes)
+        if outcome.tank.leases and isinstance(self.runner, PythonRunner):
+            self.notes["not tested: failover, which needs the operator as a command"] = None
+        if not self.oracle.can_judge(outcome):
+            failed = f"connect ({outcome.tank.failures.last_error})"
+            self.unanswered |= dict.fromkeys(outcome.tank.refused or [failed])
+        return outcome
+
+    def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
+        refuse_idle_operator(self.runner.name, outcome)
+
+    def go(
+        self,
+        budget: Budget,
+        seed: int,
+        findings: int = 1,
+        on_progress: Callable[[], None] = lambda: None,
+    ) -> OperatorHuntResult:
+        """Run plans until ``findings`` different violations are found or the budget is spent."""
+        began = time.perf_counter()
+        last: tuple[OperatorPlan, OperatorRun] | None = None
+        found: list[OperatorCounterexample] = []
+        known: set[str] = set()
+        differs, interrupted = "", False
+        try:
+            for plan, given in self._plans(seed):
+                outcome = self.judged(plan, given)
+                self.note_attempt(plan, given)
+                plan = evolve(plan, oddities=outcome.oddities)
+                last = plan, outcome
+                for name in outcome.tank.broken:
+                    if len(found) < findings and (new := symptoms_of(outcome, name) - known):
+                        if self._heals(plan, name, new):
+                            continue
+                        last = self._record(plan, outcome, name, new, found)
+                        known |= new | symptoms_of(last[1], name)
+                on_progress()
+                if len(found) >= findings or self._is_spent(budget, began):
+                    break
+                if self.screening.lacks_webhook:  # later findings would not be the operator's
+                    break
+            if last is not None:
+                differs = self.check_repeatable(*last)
+        except KeyboardInterrupt:
+            interrupted = True
+        return OperatorHuntResult(
+            found[0] if found else None,
+            self.runs,
+            self.steps,
+            time.perf_counter() - began,
+            differs,
+            interrupted,
+            tuple(found[1:]),
+            self.undecided,
+            tuple(self.refused),
+            not self._has_effects and not interrupted,
+            self._first.tank.never_found if self._first else (),
+            (*self.screening.doubts, *(() if found else self._shortfall())),
+            self._coverage(),
+            self._first,
+            unanswered=tuple(self.unanswered),
+            missing_rules=frozenset(self.missing_rules),
+        )
+
+    def _shortfall(self) -> Iterator[str]:
+        """Yield why the runs so far are too few for a pass."""
+        wanted = {each.what for ways in FAULT_TYPES.values() for each in ways} - {*self.without}
+        if not self.screening.lacks_webhook and (omitted := ", ".join(self._order.omissions())):
+            yield f"the hunt ended before it tested {omitted}; give it a larger budget"
+        elif wanted and not (self.has_injected or self.screening.doubts):
+            yield "no fault took effect; select others with --faults, or give it a larger budget"
+
+    def _coverage(self) -> Coverage:
+        faults, untested = self._order.single_faults, self.screening.untested
+        tested = (each for each in faults if untested.keys().isdisjoint(each))
+        return evolve(
+            Coverage.of(self._first.tank) if self._first else Coverage(),
+            scenarios=sum(untested.keys().isdisjoint(s.operations) for s in self._order.scenarios),
+            scenarios_tried=sum(1 for _ in tested),
+            single_faults=sum(map(len, faults.values())),
+            single_faults_tried=self._single_faults,
+            notes=tuple(self.notes),
+            random_runs=self._random_runs,
+            untested=tuple(f"a user {each.words}: {why}" for each, why in untested.items()),
+        )
+
+    def _heals(self, plan: OperatorPlan, name: str, symptoms: set[str]) -> bool:
+        """Return whether the symptoms go away with time, for example at a periodic resync."""
+        if name not in _MAY_HEAL or not isinstance(self.runner, PythonRunner):
+            return False
+        patient = evolve(self.runner, patience=RESYNC_PATIENCE_S)
+        outcome = patient.run(self.config, plan.errands, FaultSchedule(plan.seed, plan.oddities))
+        self.runs += 1
+        self.steps += len(outcome.tank.session.run.actions)
+        if not self.oracle.judge(plan, outcome):
+            return False
+        return name not in outcome.tank.broken or not symptoms & symptoms_of(outcome, name)
+
+    def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
+        """Repeat a run. Return where it differs, or "" if the operator is deterministic."""
+        return first_difference(outcome, self.run(plan, plan.oddities))
+
+    def _is_spent(self, budget: Budget, began: float) -> bool:
+        """Return whether to stop. Only a time limit cuts off the runs that a pass needs."""
+        if budget.seconds is not None and time.perf_counter() - began > budget.seconds:
+            return True
+        if not self._has_done_enough(budget):
+            return False
+        return not (self._may_pass() and any(self._order.omissions()))
+
+    def _may_pass(self) -> bool:
+        return self._has_effects and not (self.undecided or self.screening.doubts)
+
+    def _has_done_enough(self, budget: Budget) -> bool:
+        return budget.steps is not None and self.steps > budget.steps
+
+    # -- What the runs have tested ----------------------------------------------------------------
+
+    def _plans(self, seed: int) -> Iterator[Attempt]:
+        return self._order.attempts(seed)
+
+    def note_attempt(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> None:
+        """Count a run of the search. Without faults, also note what keeps it from being a pass."""
+        self._random_runs += given is None
+        self._single_faults += bool(given)
+        if given != ():
+            return
+        is_first = not self._order.single_faults
+        self._order.note_fault_free(plan)
+        self.screening.note_doubts(plan, is_first=is_first)
+
+    # -- Shrinking --------------------------------------------------------------------------------
+
+    def _record(
+        self,
+        plan: OperatorPlan,
+        outcome: OperatorRun,
+        name: str,
+        symptoms: set[str],
+        found: list[OperatorCounterexample],
+    ) -> tuple[OperatorPlan, OperatorRun]:
+        """Shrink a violation and add it to ``found``. On Ctrl-C, add the smallest run so far."""
+        try:
+            for smaller in self._shrink(plan, name, symptoms):
+                plan, outcome = smaller
+        finally:
+            found.append(self._counterexample(plan, outcome, name))
+        return plan, outcome
+
+    def _counterexample(
+        self, plan: OperatorPlan, outcome: OperatorRun, name: str
+    ) -> OperatorCounterexample:
+        """Return the run's violation of an invariant, with a trace that carries its plan."""
+        trace = attach_plan(outcome.tank.trace(name), plan, self.runner.name)
+        return OperatorCounterexample(plan, outcome, trace)
+
+    def _shrink(
+        self, plan: OperatorPlan, name: str, symptoms: set[str]
+    ) -> Iterator[tuple[OperatorPlan, OperatorRun]]:
+        """Yield ever simpler runs that violate the invariant with one of the same symptoms."""
+        run_limit, tried = self.runs + MAX_SHRINK_RUNS, {plan}
+        candidates = shrink_candidates(plan)
+        while self.runs < run_limit and (simpler := next(candidates, None)) is not None:
+            if simpler in tried:
+                continue
+            tried.add(simpler)
+            outcome = self.judged(simpler, simpler.oddities)
+            if name in outcome.tank.broken and symptoms & symptoms_of(outcome, name):
+                plan = evolve(simpler, oddities=outcome.oddities)
+                candidates = shrink_candidates(plan)
+                yield plan, outcome

@@ -1,0 +1,172 @@
+"""Loads the cluster for an operator hunt from the operator's install bundle and its samples."""
+
+from __future__ import annotations
+
+import os
+from base64 import b64encode
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.support.namespaces import current_namespace
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.installation import as_installed
+from wavetank.model.api.access import service_account_user
+from wavetank.model.api.config import Secret
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.objects import encode_object
+from wavetank.model.apiserver.rbac import Access, Policy
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.programs.operators.manager import (
+    MANAGER_ANNOTATION,
+    WORKLOAD_KINDS,
+    Manager,
+    find_manager,
+)
+from wavetank.programs.operators.nodes import with_room_for_samples
+from wavetank.programs.operators.samples import read_with_samples
+from wavetank.programs.serve.cluster import load_cluster_config
+
+
+def load_operator_cluster(
+    paths: Sequence[str],
+    feature_gates: str = "",
+    deployment: str | None = None,
+    tell: Callable[[str], None] = lambda text: None,
+) -> KubeConfig:
+    """Load a complete cluster, in which the Secrets that the manager uses keep their values.
+
+    ``deployment`` chooses the manager: ``NAME[/CONTAINER]`` or ``none``. Raises ``BadInput``.
+    """
+    secrets: dict[str, Secret] = {}
+    own_nodes: list[Any] = []
+
+    def read(paths: Sequence[str]) -> Manifests:
+        manifests = as_installed(read_with_samples(paths, tell))
+        own_nodes.extend(manifests.of_kind("Node"))
+        for note in _undefined_samples(manifests):
+            tell(note)
+        if deployment is not None:
+            manifests = evolve(manifests, objects=_with_choice(manifests.objects, deployment))
+        if (manager := find_manager(manifests.objects)) is None:
+            return manifests
+        secrets.update((key_of(each), each) for each in _secrets_of(manager, manifests))
+        if namespace := _watched_namespace(manager, manifests.objects):
+            moved = tuple(_in_namespace(manifests, namespace))
+            if moved != manifests.objects:
+                tell(f"objects without a namespace go to {namespace}, which the operator watches")
+            return evolve(manifests, objects=moved)
+        return manifests
+
+    config = load_cluster_config(paths, feature_gates, read)
+    if paths and not own_nodes:
+        config = with_room_for_samples(config)
+    objects = [
+        evolve(each, data=secrets.pop(key_of(each)).data)
+        if isinstance(each, Secret) and key_of(each) in secrets
+        else each
+        for each in config.objects
+    ]
+    return evolve(config, objects=(*objects, *secrets.values()))
+
+
+def _undefined_samples(manifests: Manifests) -> Iterator[str]:
+    """Yield a line for each resource that has the API group of a CRD, but the kind of none."""
+    specs = [each.spec for each in manifests.of_kind(CustomResourceDefinition.kind)]
+    for each in manifests.resources:
+        group = each.data["apiVersion"].rpartition("/")[0]
+        kinds = [spec.names.kind for spec in specs if spec.group == group]
+        if kinds and each.kind not in kinds:
+            hint = did_you_mean(each.kind, kinds)
+            yield f"not tested: {each.title}, because no CRD defines its kind{hint}"
+
+
+def _with_choice(objects: Sequence[Any], choice: str) -> tuple[Any, ...]:
+    """Record the choice as annotations, which traces keep."""
+    name, _, container = choice.partition("/")
+    containers = {
+        each.metadata.name: [c.name for c in each.spec.template.spec.containers]
+        for each in objects
+        if each.kind in WORKLOAD_KINDS
+    }
+    known = [*containers, *(f"{n}/{c}" for n, some in containers.items() for c in some)]
+    if choice != "none" and choice not in known:
+        raise BadInput(
+            f"--deployment {truncate_name(choice)!r}: expected none, or NAME[/CONTAINER] of a "
+            f"Deployment or StatefulSet in the manifests{did_you_mean(choice, known)}"
+        )
+
+    def annotated(obj: Any) -> Any:
+        is_workload = obj.kind in WORKLOAD_KINDS
+        if not (is_workload or (choice == "none" and obj.kind.endswith("RoleBinding"))):
+            return obj
+        value = (container or "true") if is_workload and obj.metadata.name == name else "false"
+        annotations = obj.metadata.annotations.set(MANAGER_ANNOTATION, value)
+        return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
+
+    return tuple(map(annotated, objects))
+
+
+def _secrets_of(manager: Manager, manifests: Manifests) -> Iterator[Secret]:
+    """Yield the Secrets that the manager's pod names, with placeholders for cert-manager's."""
+    names = set(_strings(manager.template["spec"]))
+    for secret in manifests.of_kind(Secret.kind):
+        if secret.metadata.namespace == manager.namespace and secret.metadata.name in names:
+            names.remove(secret.metadata.name)
+            texts = secret.rest.get("stringData") or {}
+            encoded = {key: b64encode(text.encode()).decode() for key, text in texts.items()}
+            yield evolve(secret, data=FrozenMap({**secret.data, **encoded}))
+    for each in manifests.resources:
+        if each.qualified_kind == "Certificate.cert-manager.io":
+            name = each.get("spec.secretName", "")
+            if each.namespace == manager.namespace and name in names:
+                names.remove(name)
+                blank = FrozenMap(dict.fromkeys(("ca.crt", "tls.crt", "tls.key"), "e30="))
+                yield Secret(ObjectMeta(name, each.namespace), data=blank, type="kubernetes.io/tls")
+
+
+def _strings(data: Any) -> Iterator[str]:
+    if isinstance(data, dict | list):
+        for each in data.values() if isinstance(data, dict) else data:
+            yield from _strings(each)
+    elif isinstance(data, str):
+        yield data
+
+
+def _watched_namespace(manager: Manager, objects: Sequence[Any]) -> str:
+    """Return the manager's namespace if it cannot see custom resources in ``default``, else ""."""
+    if current_namespace() != "default" or manager.namespace == "default":
+        return ""
+    for variable in manager.container.get("env", ()):
+        if variable["name"] in ("WATCH_NAMESPACE", "WATCH_NAMESPACES"):
+            if variable["name"] in os.environ:
+                return ""
+            source = variable.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath")
+            if source == "metadata.namespace" or variable.get("value") == manager.namespace:
+                return manager.namespace
+    policy, user = Policy(objects), service_account_user(manager.namespace, manager.account)
+    kinds = {each.kind for each in objects if isinstance(each, CustomResource)}
+    specs = (encode_object(o)["spec"] for o in objects if isinstance(o, CustomResourceDefinition))
+    for spec in specs:
+        here, there = (
+            policy.authorize(user, Access("list", spec["group"], spec["names"]["plural"], each))
+            for each in (manager.namespace, "default")
+        )
+        is_used = f"{spec['names']['kind']}.{spec['group']}" in kinds
+        if is_used and here.allowed and not there.allowed:
+            return manager.namespace
+    return ""
+
+
+def _in_namespace(manifests: Manifests, namespace: str) -> Iterator[Any]:
+    objects: Sequence[Any] = manifests.objects
+    for obj, place in zip(objects, manifests.places, strict=True):
+        tree = place.tree if obj.metadata.namespace == "default" else None
+        if tree is not None and not tree.plain()["metadata"].get("namespace"):
+            yield evolve(obj, metadata=evolve(obj.metadata, namespace=namespace))
+        else:
+            yield obj

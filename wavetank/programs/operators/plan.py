@@ -1,0 +1,63 @@
+"""The inputs of an operator run, stored in its trace so that the run can be repeated.
+
+The plan is stored as JSON in the trace's ``made_by``. As in any trace, the actions alone determine
+the states; the plan is needed only to rerun the operator.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import asdict, evolve, frozen
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.secrets import Redactor
+from wavetank.core.traces.trace import Trace
+from wavetank.model.api.json_text import json_object, json_text
+from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.operators import USER
+from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.serve.fault_schedule import InjectedFault
+
+
+@frozen
+class OperatorPlan:
+    """The inputs that determine an operator run.
+
+    - ``seed``: seeds the operator's random generators.
+    - ``errands``: the user operations.
+    - ``oddities``: the faults to inject.
+    """
+
+    seed: int
+    errands: tuple[UserOperation, ...]
+    oddities: tuple[InjectedFault, ...] = ()
+
+
+def attach_plan(trace: Trace, plan: OperatorPlan, operator: str) -> Trace:
+    """Return the trace with the plan stored in it, without the values of Secrets."""
+    redactor = Redactor()
+    redactor.config(trace.config)  # so that new values get other placeholders than initial ones
+    operations = (
+        evolve(each, body=redactor.call(Call(USER, each.method, each.path, body=each.body)).body)
+        for each in plan.errands
+    )
+    plan = evolve(plan, errands=tuple(operations))
+    made_by = {**trace.made_by, "operator": operator, "plan": json_text(asdict(plan))}
+    return evolve(trace, made_by=made_by, driver="operator", seed=plan.seed)
+
+
+def plan_of(trace: Trace, where: str) -> OperatorPlan:
+    """Return the plan stored in a trace. Raises ``BadInput`` if there is none."""
+    data: Any = json_object(trace.made_by.get("plan", ""))
+    try:
+        return OperatorPlan(
+            int(data["seed"]),
+            tuple(UserOperation(**each) for each in data["errands"]),
+            tuple(InjectedFault(**each) for each in data["oddities"]),
+        )
+    except (TypeError, KeyError, ValueError):
+        raise BadInput(
+            f"{where}: this trace has no operator run; expected a trace from `wavetank hunt "
+            "--operator`"
+        ) from None

@@ -1,0 +1,266 @@
+"""The processes of an operator or a real component: their environment, clock, sleep and end."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import site
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
+from pathlib import Path
+from time import monotonic
+from typing import Any, NamedTuple
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.support.processes import Process, run_program
+from wavetank.core.support.watchdog import release, watch
+from wavetank.programs.operators.process.clock import Clock, UncontrollableError, start_on_clock
+from wavetank.programs.serve.cluster import build_kubeconfig
+
+KUBECONFIG_PLACEHOLDER = "{kubeconfig}"
+
+_CLUSTER_VARIABLES = ("KUBERNETES_SERVICE_", "KUBERNETES_PORT", "KUBERNETES_MASTER", "HELM_KUBE")
+"""Prefixes of the environment variables that name another cluster."""
+
+_OWN_VARIABLES = ("HOME", "KUBECONFIG", "NO_PROXY", "no_proxy")
+
+_NO_START_TIME = "the program has no start time; pass one to `start` for a controlled clock"
+
+_PROC = Path("/proc")
+_RESCAN_S = 0.5
+"""Seconds for which the list of a group's members is reused, unless one may have forked."""
+
+
+def kubeconfig_in(home: Path) -> Path:
+    """Return the path of the kubeconfig of a process with this home directory."""
+    return home / ".kube" / "config"
+
+
+def isolated_environment(
+    home: Path, url: str, variables: Mapping[str, str] = {}, namespace: str = "default"
+) -> dict[str, str]:
+    """Write a kubeconfig for ``url`` into ``home``, and return an environment with no other."""
+    kubeconfig = kubeconfig_in(home)
+    kubeconfig.parent.mkdir(exist_ok=True)
+    kubeconfig.write_text(json.dumps(build_kubeconfig(url, namespace=namespace)), encoding="utf-8")
+    kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_VARIABLES)}
+    kept |= variables
+    unproxied = ",".join(filter(None, (kept.get("NO_PROXY") or kept.get("no_proxy"), "127.0.0.1")))
+    return kept | {
+        "HOME": str(home),
+        "KUBECONFIG": str(kubeconfig),
+        "KUBECACHEDIR": str(home / ".kube" / "cache"),
+        "PYTHONUSERBASE": site.getuserbase(),  # `pip install --user` is relative to the real home
+        "NO_PROXY": unproxied,
+        "no_proxy": unproxied,
+    }
+
+
+class _Entry(NamedTuple):
+    """A row of the process table."""
+
+    pid: int
+    parent: int
+    group: int
+    state: str
+
+
+def _read_entries(paths: Iterator[Path]) -> Iterator[_Entry]:
+    for path in paths:
+        with suppress(OSError, ValueError):  # the process has exited
+            state, parent, group = (path / "stat").read_bytes().rpartition(b")")[2].split()[:3]
+            yield _Entry(int(path.name), int(parent), int(group), state.decode())
+
+
+def _process_table() -> list[_Entry]:
+    if (_PROC / "self/task").is_dir():
+        return list(_read_entries(each for each in _PROC.iterdir() if each.name.isdecimal()))
+    lines = run_program("ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "state=")
+    rows = map(str.split, lines.splitlines())
+    return [_Entry(int(row[0]), int(row[1]), int(row[2]), row[3][0]) for row in rows]
+
+
+def _members(leader: int) -> list[_Entry]:
+    """Return the members of a process group, and their descendants in other groups."""
+    table = _process_table()
+    members = [each for each in table if each.group == leader]
+    for member in members:
+        members += [each for each in table if each.parent == member.pid and each.group != leader]
+    return members
+
+
+def sleeping_members(leader: int) -> list[int]:
+    """Return the process IDs of a group if all its threads are asleep, and otherwise none."""
+    entries = members = _members(leader)
+    if (_PROC / "self/task").is_dir():
+        entries = list(
+            _read_entries(t for each in members for t in _PROC.glob(f"{each.pid}/task/*"))
+        )
+    return [each.pid for each in members] if all(each.state in "SIZ" for each in entries) else []
+
+
+class GroupUsage(NamedTuple):
+    """What the threads of a group are doing.
+
+    - ``is_asleep``: whether none is running, stopped, or waiting for a CPU or a disk.
+    - ``threads``: for each, the seconds that it has run and that it has waited for a CPU. It is
+      empty where the system does not tell.
+    """
+
+    is_asleep: bool
+    threads: dict[int, tuple[float, float]]
+
+
+def _usage_of(members: Sequence[_Entry]) -> GroupUsage:
+    """Read the threads. Raises ``OSError`` if a member has exited."""
+    tasks = [task for each in members for task in (_PROC / f"{each.pid}/task").iterdir()]
+    is_asleep, threads = all(each.state in "SIZ" for each in _read_entries(iter(tasks))), {}
+    for task in tasks:
+        with suppress(OSError, ValueError):
+            running, queued, _ = map(int, (task / "schedstat").read_bytes().split())
+            if running:
+                threads[int(task.name)] = running / 1e9, queued / 1e9
+    return GroupUsage(is_asleep, threads)
+
+
+def _newest_pid() -> bytes:
+    with suppress(OSError):
+        return (_PROC / "loadavg").read_bytes().rpartition(b" ")[2]
+    return b""
+
+
+class ProcessGroup(Process):
+    """A :class:`Process` together with the processes that it starts.
+
+    It runs with ``home`` as its home directory, a kubeconfig for the API server at ``url``, and
+    the further environment ``variables``. Each start gives it a new ``clock``, and takes
+    place ``inside`` its namespaces.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        command: Sequence[str],
+        home: Path,
+        url: str,
+        *,
+        variables: Mapping[str, str] = {},
+        inside: Callable[[], AbstractContextManager[None]] = nullcontext,
+        namespace: str = "default",
+        conceal: Callable[[str], str] = str,
+    ) -> None:
+        self._inside, self._conceal = inside, conceal
+        self._environment = environment = isolated_environment(home, url, variables, namespace)
+        words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
+        super().__init__(name, words, home / "operator.log", env=environment)
+        self._words = words
+        self.clock = Clock(self, _NO_START_TIME)
+        self._known: list[_Entry] = []
+        self._scanned, self._newest_pid = 0.0, b""
+        self._last_asleep: GroupUsage | None = None
+
+    def error(self, problem: str) -> BadInput:
+        """Return an error with the end of the log, from which ``conceal`` has removed secrets."""
+        return BadInput(self._conceal(str(super().error(problem))))
+
+    def prefer(self, variables: Mapping[str, str]) -> None:
+        """Set those of the environment ``variables`` that have no value yet."""
+        self._environment |= {**variables, **self._environment}
+
+    def configure(self, arguments: Sequence[str], variables: Mapping[str, str]) -> None:
+        """Add ``arguments`` and ``variables`` to the next start. It keeps its home and cluster."""
+        self._command = [*self._words, *arguments]
+        self._environment.update({k: v for k, v in variables.items() if k not in _OWN_VARIABLES})
+
+    def start(self, now: float | None = None) -> None:
+        """Start the program as the leader of a new process group, unless it has been started.
+
+        With ``now``, in Unix seconds, its clock stands at that time. Where that is not possible, it
+        runs in real time, and ``clock.why_not`` says why.
+        """
+        if self.pid is not None:
+            return
+        why_not = _NO_START_TIME
+        if now is not None:
+            try:
+                self.clock = start_on_clock(
+                    self, self._command, self._environment, now, self._launch
+                )
+                return
+            except BaseException as error:
+                self.kill()
+                if not isinstance(error, UncontrollableError):
+                    raise
+                why_not = str(error)
+        self.clock = Clock(self, why_not)
+        super().start()
+
+    def _launch(self, command: Sequence[str], **options: Any) -> int:
+        with self._inside():
+            leader = super()._launch(command, **options)
+        watch(-leader)
+        self._scanned = 0.0
+        return leader
+
+    @property
+    def is_asleep(self) -> bool:
+        """Whether no thread is running, stopped, or waiting for a CPU or a disk."""
+        return self.usage().is_asleep
+
+    def usage(self) -> GroupUsage:
+        """Return the state of all threads, including those of a child that has only just begun."""
+        if self.pid is None:
+            return GroupUsage(True, {})
+        if not (_PROC / "self/task").is_dir():
+            return GroupUsage(all(each.state in "SIZ" for each in _members(self.pid)), {})
+        with suppress(OSError):
+            if monotonic() - self._scanned < _RESCAN_S:
+                usage = _usage_of(self._known)
+                if not usage.is_asleep or (usage.threads and usage == self._last_asleep):
+                    return usage
+                if _newest_pid() == self._newest_pid:
+                    self._last_asleep = usage
+                    return usage
+        self._newest_pid, self._last_asleep = _newest_pid(), None
+        try:
+            before = _usage_of(self._known)
+        except OSError:
+            before = None
+        self._known, self._scanned = _members(self.pid), monotonic()
+        try:
+            usage = _usage_of(self._known)
+        except OSError:
+            return GroupUsage(False, before.threads if before else {})
+        if usage.is_asleep and usage == before:  # no member can have forked during the scan
+            self._last_asleep = usage
+        return usage
+
+    @property
+    def cpu_seconds(self) -> float:
+        """The CPU time that the leader has used, or 0 where the system does not tell."""
+        with suppress(OSError):
+            times = (_PROC / f"{self.pid}/stat").read_bytes().rpartition(b")")[2].split()[11:13]
+            return sum(map(int, times)) / os.sysconf("SC_CLK_TCK")
+        return 0.0
+
+    def kill(self) -> None:
+        """Send SIGKILL to all processes, and wait for the leader to exit."""
+        if (leader := self.pid) is None:
+            return
+        with defer_interrupts() as interrupts:
+            strays: list[int] = []
+            try:
+                with suppress(OSError):
+                    os.killpg(leader, signal.SIGSTOP)  # no member may fork or exit during the scan
+                strays = [each.pid for each in _members(leader) if each.group != leader]
+            finally:
+                for target in (-leader, *strays):
+                    with suppress(OSError):
+                        os.kill(target, signal.SIGKILL)
+                release(-leader)
+                self.clock.close()
+                super().kill()
+        if interrupts:
+            raise KeyboardInterrupt

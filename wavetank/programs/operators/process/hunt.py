@@ -1,0 +1,372 @@
+"""The operator hunt for a process, whose runs differ in timing even with the same faults.
+
+A run ends as soon as its state is the expected one, so only suspected violations wait long.
+Each is compared with a new fault-free run at full patience, and counts only if it happens again.
+In real time, long timers are not reached, so a violation that one of them could end is undecided.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
+from fnmatch import fnmatchcase
+from typing import Any, cast
+
+from attrs import evolve, frozen
+
+from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.invariants.served.final_state import OPTIONAL, Entries, describe_final_differences
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.programs.operators.cluster import WRONG_END, OperatorCluster
+from wavetank.programs.operators.hunt import Attempt, OperatorCounterexample, OperatorHunt
+from wavetank.programs.operators.interface import OperatorRun
+from wavetank.programs.operators.lifecycle import RESTART, waiting_for
+from wavetank.programs.operators.oracle import Oracle
+from wavetank.programs.operators.plan import OperatorPlan
+from wavetank.programs.operators.process.runner import ProcessRunner
+from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation
+from wavetank.programs.operators.process.simulation import ProcessSimulation, Waiting
+from wavetank.programs.operators.shrinking import symptoms_of
+from wavetank.programs.operators.status import complaints_of, custom_resources_in
+from wavetank.programs.operators.user_operations import Operations, User
+from wavetank.programs.serve.fault_schedule import InjectedFault
+from wavetank.search.hunts.budget import Budget
+
+DEFAULT_PATIENCE_S = 10.0
+SHORT_PATIENCE_S = 2.0
+"""Idle seconds that a run waits where a wrong guess is cheap, as during shrinking."""
+MIN_QUIET_S = 0.25
+"""Idle seconds after which a run goes on, unless the operator is known to pause for longer."""
+MIN_LIMIT_S = 30.0
+"""The least time that one wait may take, which includes starting the operator."""
+CONCLUSIVE_PATIENCE_S = 120.0
+"""With this much patience, an operator on real time is taken to have no longer timer."""
+DEFAULT_IDLE_S = 400 * 86400.0
+"""The idle period of one fault-free run on simulated time. Many certificates last a year."""
+REPETITIONS = 3
+FINAL_STATE_INVARIANT = "operator_converges_to_fault_free_state"
+_ENDLESS = (
+    "operator_eventually_stops_writing",
+    "operator_requests_eventually_succeed",
+    "operator_has_one_active_leader",
+)
+"""Invariants that are violated by what the operator does, not by what it has yet to do."""
+
+
+@frozen
+class Repetitions:
+    """How often a violation happened again: in ``violated`` of ``runs`` repetitions."""
+
+    violated: int = 0
+    runs: int = 0
+
+    def __str__(self) -> str:
+        return f"{self.violated} of {self.runs}"
+
+
+class _RevisableOracle(Oracle):
+    """An oracle whose expectations can be read during a run, and made again."""
+
+    def fault_free(self, plan: OperatorPlan) -> OperatorRun:
+        """Return the fault-free run. What it creates on a schedule is not expected of others."""
+        is_new = plan.errands not in self._references
+        outcome = super().fault_free(plan)
+        if is_new and isinstance(outcome.tank, SimulatedTimeSimulation):
+            expected = self._references[plan.errands].expected
+            for pattern in outcome.tank.scheduled:
+                others = [each for each in expected if not fnmatchcase(each[0], pattern)]
+                expected[:] = [*others, [pattern, OPTIONAL]]
+        return outcome
+
+    def expected(self, operations: Operations) -> Entries | None:
+        reference = self._references.get(operations)
+        return None if reference is None else reference.expected
+
+    def forget(self, operations: Operations) -> None:
+        self._references.pop(operations, None)
+
+
+def _meets(tank: OperatorCluster, expected: Entries) -> bool:
+    found = tank.final_state({name for name, _ in expected})
+    return not any(describe_final_differences(expected, found))
+
+
+def _is_unfinished(outcome: OperatorRun, name: str) -> bool:
+    """Return whether a violation is a state at the end of a run that the operator could mend."""
+    at_end = (each.invariant.name for each in outcome.tank.session.run.findings)
+    return name in at_end and name not in _ENDLESS
+
+
+def _seems_done(tank: OperatorCluster) -> bool:
+    resources = custom_resources_in(tank.session.plane)
+    tank.failures.follow_log()
+    is_failing = tank.failures.errors or any(map(complaints_of, resources))
+    return bool(tank.rejected) or (bool(tank.writes) and not is_failing)
+
+
+class ProcessHunt(OperatorHunt):
+    """A search for bugs in the operator that ``command`` starts.
+
+    - ``patience``: the seconds for which the operator must be idle in a wrong state.
+    - ``limit``: the longest wait for it to become idle (default: four times that, at least 30 s).
+    - ``max_runs``: the number of runs after which the search stops, unless a pass needs more.
+    - ``idle``: on simulated time, the seconds that pass at the end of one fault-free run.
+    - ``old_command``: starts the previous version, from which upgrades are tested.
+    - ``on_run``: called before each run, with what the hunt is doing.
+    - ``repetitions``: for each counterexample, by invariant and plan, how often it repeated.
+    - ``other_violations``: the invariants that a repetition violated besides the expected one.
+    - ``unrepeated``: the violations that were not reported because they did not repeat.
+    - ``premature``: those that were not reported because a longer timer could end them.
+    """
+
+    oracle_type = _RevisableOracle
+
+    def __init__(
+        self,
+        command: Sequence[str],
+        config: KubeConfig,
+        without: tuple[str, ...] = (),
+        *,
+        user: User | None = None,
+        invariants: Collection[str] | None = None,
+        patience: float = DEFAULT_PATIENCE_S,
+        limit: float | None = None,
+        max_runs: int | None = None,
+        idle: float = DEFAULT_IDLE_S,
+        old_command: Sequence[str] = (),
+    ) -> None:
+        self.idle, self.has_idled, self._is_on_schedule = idle, False, False
+        self.patience, self.limit = patience, limit or max(MIN_LIMIT_S, 4 * patience)
+        waiting = Waiting(MIN_QUIET_S, patience, self.limit, lambda tank: True)
+        self._process = ProcessRunner(command, waiting, old_command)
+        super().__init__(
+            self._process,
+            config,
+            without,
+            user=user,
+            invariants=invariants,
+            has_upgrade=bool(old_command),
+        )
+        self._oracle = cast(_RevisableOracle, self.oracle)
+        self.max_runs = max_runs
+        self.on_run: Callable[[str], None] = lambda phase: None
+        self.repetitions: dict[tuple[str, OperatorPlan], Repetitions] = {}
+        self.other_violations: set[str] = set()
+        self.unrepeated: list[str] = []
+        self.premature: dict[frozenset[str], str] = {}
+        self._phase = "searching"
+        self._widened: set[Operations] = set()
+        self._confirmed: set[str] = set()
+        self._patient: set[Operations] = set()
+
+    @property
+    def why_real_time(self) -> str:
+        """Why the operator's clock is not simulated, or "" if it is."""
+        return self._process.why_real_time
+
+    def _plans(self, seed: int) -> Iterator[Attempt]:
+        attempts = super()._plans(seed)
+        yield (first := next(attempts))
+        if not self.why_real_time:
+            self.has_idled = True
+            yield evolve(first[0], errands=(*first[0].errands, waiting_for(self.idle))), ()
+        yield from attempts
+
+    @property
+    def process(self) -> ProcessRunner:
+        """The runner of the command."""
+        return self._process
+
+    @contextmanager
+    def _in_phase(self, phase: str) -> Iterator[None]:
+        before, self._phase = self._phase, phase
+        try:
+            yield
+        finally:
+            self._phase = before
+
+    # -- How long a run waits ---------------------------------------------------------------------
+
+    def run(
+        self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None, config: Any = None
+    ) -> OperatorRun:
+        """Run the plan's user operations with the ``given`` faults (None: random ones)."""
+        self.on_run(self._phase)
+        self._process.waiting = evolve(
+            self._waiting(plan.errands, is_reference=config is not None),
+            is_thorough=self._phase == "confirming",
+            is_on_schedule=self._is_on_schedule,
+        )
+        is_variant = config is not None and self._oracle.expected(plan.errands) is not None
+        outcome = super().run(plan, given, config)
+        if isinstance(outcome.tank, SimulatedTimeSimulation) and not outcome.oddities:
+            self._is_on_schedule |= bool(outcome.tank.scheduled)
+        self.undecided += is_variant and outcome.tank.is_cut_short  # it loosens the expectation
+        return outcome
+
+    def _waiting(self, operations: Operations, *, is_reference: bool) -> Waiting:
+        expected = self._oracle.expected(operations)
+        is_confirming = self._phase == "confirming"
+        quiet = max(MIN_QUIET_S, 1.5 * self._process.longest_pause)
+        short = min(max(SHORT_PATIENCE_S, 2 * quiet), self.patience)
+        if is_confirming or not self.runs:  # the first run measures the operator's pauses
+            quiet = short
+        if expected is None:
+            is_first = not self.runs
+
+            def is_done(tank: OperatorCluster) -> bool:
+                return not is_confirming and (not is_first or _seems_done(tank))
+
+            return Waiting(quiet, self.patience, self.limit, is_done)
+        patience = short if is_reference or self._is_hasty(operations) else self.patience
+        return Waiting(quiet, patience, self.limit, lambda tank: _meets(tank, expected))
+
+    def _is_hasty(self, operations: Operations) -> bool:
+        """Return whether to wait only briefly at an unexpected end.
+
+        An operator that draws random values cannot meet an expectation before it is widened.
+        """
+        if self._phase == "searching":
+            return bool(self._widened) and operations not in self._widened
+        return self._phase == "shrinking"
+
+    def _may_pass(self) -> bool:
+        return super()._may_pass() and not (self.unrepeated or self.premature)
+
+    def _has_done_enough(self, budget: Budget) -> bool:
+        is_enough = self.max_runs is not None and self.runs >= self.max_runs
+        return is_enough or super()._has_done_enough(budget)
+
+    # -- Confirmation -----------------------------------------------------------------------------
+
+    def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
+        """Run and judge a plan. During the search, keep only the violations that repeat."""
+        self.oracle.fault_free(plan)
+        expected, undecided = self._oracle.expected(plan.errands), self.undecided
+        outcome = super().judged(plan, given)
+        tank = outcome.tank
+        if self._phase != "searching":
+            self.undecided = undecided
+        elif tank.broken:
+            plan = evolve(plan, oddities=outcome.oddities)
+            tank.selected = [name for name in tank.broken if self._confirm(plan, outcome, name)]
+        elif self._oracle.expected(plan.errands) is not expected:
+            self._widened.add(plan.errands)
+        return outcome
+
+    def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
+        """Do nothing: the runner refuses such an operator, and shows its log."""
+
+    def _confirm(self, plan: OperatorPlan, outcome: OperatorRun, name: str) -> bool:
+        symptoms = symptoms_of(outcome, name)
+        if symptoms <= self._confirmed:
+            return True
+        if frozenset(symptoms) in self.premature:
+            return False
+        try:
+            return self._is_repeated(plan, outcome, name, symptoms)
+        except KeyboardInterrupt:
+            evidence = "; ".join(outcome.tank.evidence(name)[:1])
+            self.notes[f"suspected, but not yet confirmed: {name}: {evidence}"] = None
+            raise
+
+    def _is_repeated(
+        self, plan: OperatorPlan, outcome: OperatorRun, name: str, symptoms: set[str]
+    ) -> bool:
+        if (again := self.repeat(plan, name, symptoms, stop_early=True)) is not None:
+            if self._is_premature(plan, again, name):
+                causes = "".join(f", after {each.sentence()}" for each in plan.oddities[:1])
+                evidence = "; ".join(again.tank.evidence(name)[:1])
+                self.premature[frozenset(symptoms)] = f"{evidence}{causes}"
+                return False
+            self._confirmed |= symptoms
+            return True
+        expected = self._oracle.expected(plan.errands) or []
+        was_reference_early = name == FINAL_STATE_INVARIANT and _meets(outcome.tank, expected)
+        if not plan.oddities:
+            was_reference_early = (
+                name in WRONG_END and not self.oracle.fault_free(plan).tank.is_wrong
+            )
+        if isinstance(outcome.tank, SimulatedTimeSimulation):
+            was_hasty = outcome.tank.is_hurried and _is_unfinished(outcome, name)
+        else:
+            was_hasty = self._is_hasty(plan.errands)
+        if not (was_reference_early or was_hasty):
+            self.unrepeated.append(f"{name}: {'; '.join(outcome.tank.evidence(name)[:1])}")
+        return False
+
+    def _is_premature(self, plan: OperatorPlan, outcome: OperatorRun, name: str) -> bool:
+        """Return whether a timer that the run did not reach could end a violation.
+
+        A timer can only make the operator look again, as a restart does. So a difference that
+        outlasts a restart is real. Without faults, only an operator that has no watch is excused.
+        """
+        is_conclusive = not self.why_real_time or self.patience >= CONCLUSIVE_PATIENCE_S
+        if is_conclusive or not _is_unfinished(outcome, name):
+            return False
+        if not plan.oddities:
+            return isinstance(outcome.tank, ProcessSimulation) and outcome.tank.is_sleeping
+        with self._in_phase("restarting"):
+            again = self.judged(evolve(plan, errands=(*plan.errands, RESTART)), plan.oddities)
+        if name in again.tank.broken and symptoms_of(outcome, name) & symptoms_of(again, name):
+            return False
+        return len(again.oddities) == len(plan.oddities) and not again.tank.is_cut_short
+
+    def repeat(
+        self,
+        plan: OperatorPlan,
+        name: str,
+        symptoms: set[str] | None = None,
+        *,
+        stop_early: bool = False,
+    ) -> OperatorRun | None:
+        """Repeat a plan with full patience, and return the last run that violates ``name``.
+
+        With ``symptoms``, the violation must have one of them. ``repetitions`` gets the counts.
+        """
+        last = None
+        with self._in_phase("confirming"):
+            if plan.errands not in self._patient:
+                self._oracle.forget(plan.errands)
+                if not self.oracle.fault_free(plan).tank.is_cut_short:
+                    self._patient.add(plan.errands)
+            count = self.repetitions.get((name, plan), Repetitions())
+            while count.runs < REPETITIONS and not (stop_early and last):
+                outcome = self.run(plan, plan.oddities)
+                is_decided = self.oracle.judge(plan, outcome)
+                is_violated = name in outcome.tank.broken and (
+                    symptoms is None or bool(symptoms & symptoms_of(outcome, name))
+                )
+                self.undecided += not (is_decided or is_violated)
+                self.other_violations |= set(outcome.tank.broken) - {name}
+                last = outcome if is_violated else last
+                count = Repetitions(count.violated + is_violated, count.runs + 1)
+                self.repetitions[name, plan] = count
+        return last
+
+    def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
+        """Return "": a process is not expected to send the same requests twice."""
+        return ""
+
+    def _record(
+        self,
+        plan: OperatorPlan,
+        outcome: OperatorRun,
+        name: str,
+        symptoms: set[str],
+        found: list[OperatorCounterexample],
+    ) -> tuple[OperatorPlan, OperatorRun]:
+        """Shrink a violation, and add the smallest run that repeats to ``found``."""
+        try:
+            with self._in_phase("shrinking"):
+                smaller = [each for each, _ in self._shrink(plan, name, symptoms)]
+            for each in (*smaller[-1:], plan):
+                if (again := self.repeat(each, name, symptoms)) is not None:
+                    plan, outcome = each, again
+                    break
+        finally:
+            with defer_interrupts() as interrupts:
+                found.append(self._counterexample(plan, outcome, name))
+        if interrupts:
+            raise KeyboardInterrupt
+        return plan, outcome

@@ -1,0 +1,252 @@
+"""Linux namespaces for an operator: a network with only loopback, a host name, and private mounts.
+
+wavetank's thread enters them only to create a socket or a child. There is no wrapper process, so
+the operator stays a direct child, whose clock can be controlled. This keeps an operator from
+reaching real systems by mistake; it does not confine a hostile program.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import socket
+import struct
+import sys
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import closing, contextmanager, suppress
+from functools import cache
+from pathlib import Path
+
+from wavetank.core.support.interrupts import defer_interrupts
+
+_NEW_USER, _OWN_ROOT = 0x10000000, 0x200
+_NAMESPACES = {"net": 0x40000000, "uts": 0x04000000, "mnt": 0x00020000}
+_BIND, _RECURSIVE, _UNBINDABLE, _PRIVATE = 0x1000, 0x4000, 0x20000, 0x40000
+_SET_INTERFACE_FLAGS, _UP = 0x8914, 1
+_CAP_SYS_ADMIN = 21
+_NEW_ROOT = Path("/proc/sys")
+"""Where the private root is mounted. It shows the host's files, so it must never be below a
+temporary folder, whose removal would reach them."""
+
+
+@cache
+def why_not_isolated() -> str:
+    """Return why this system does not let runs be isolated, or "" if it does."""
+    if sys.platform != "linux":
+        return "network namespaces need Linux"
+    if os.environ.get("WAVETANK_ISOLATION") == "0":
+        return "WAVETANK_ISOLATION is 0"
+    if (pid := os.fork()) == 0:  # a user namespace cannot be left, so a child tries
+        code = 255
+        try:
+            _enter_user_namespace()
+            with _returning():
+                _unshare()
+                _call("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
+            code = 0
+        except OSError as error:
+            code = error.errno or code
+        finally:
+            os._exit(code)
+    code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+    if code == 0:
+        return ""
+    return (
+        f"this system does not let wavetank create namespaces ({os.strerror(code)}); allow "
+        "unprivileged user namespaces, or run as root with CAP_SYS_ADMIN"
+    )
+
+
+def prepare_isolation() -> str:
+    """Let this process and its forks create :class:`Namespaces`. Return why they cannot, or "".
+
+    Without privileges, the process enters a user namespace and loses its network for good. That
+    requires a single thread, so call this early, or in a forked worker.
+    """
+    if why := why_not_isolated():
+        return why
+    try:
+        _enter_user_namespace()
+    except OSError as error:
+        return f"this process cannot enter a user namespace ({error.strerror})"
+    return ""
+
+
+class Namespaces:
+    """New namespaces. If this process may create none, ``is_isolated`` is False and all is shared.
+
+    They last until :meth:`close`, and as long as a socket or a child is in them.
+    """
+
+    def __init__(self) -> None:
+        self.is_isolated = not why_not_isolated() and _is_privileged()
+        self._place: _Place | None = None
+        if self.is_isolated:
+            with _returning():
+                _unshare()
+                self._place = _Place()
+
+    @contextmanager
+    def entered(self, *, network_only: bool = False) -> Iterator[None]:
+        """Run a block inside. Its sockets and children stay there. It must start no thread."""
+        if self._place is None:
+            yield
+        elif network_only:
+            with closing(_Place()) as before:
+                try:
+                    self._place.enter_network()
+                    yield
+                finally:
+                    before.enter_network()
+        else:
+            with _returning():
+                self._place.enter()
+                yield
+
+    def set_hostname(self, name: str) -> None:
+        """Set the host name inside."""
+        if self.is_isolated:
+            with self.entered():
+                socket.sethostname(name[:63])
+
+    def mount(self, mounts: Mapping[Path, Path], keep: Collection[Path]) -> None:
+        """Show each source at its target path inside. See :func:`_mount_privately`."""
+        if self._place is not None and mounts:
+            with closing(self._place), self.entered():
+                _mount_privately(mounts, keep)
+                self._place = _Place()
+
+    def close(self) -> None:
+        """Release the namespaces."""
+        if self._place is not None:
+            self._place.close()
+
+
+class _Place:
+    """The calling thread's namespaces, root and working directory."""
+
+    def __init__(self) -> None:
+        self._files = [os.open(f"/proc/thread-self/ns/{n}", os.O_RDONLY) for n in _NAMESPACES]
+        self._files += [os.open(each, os.O_PATH) for each in "/."]
+
+    def enter_network(self) -> None:
+        _call("setns", self._files[0], _NAMESPACES["net"])
+
+    def enter(self) -> None:
+        *namespaces, root, folder = self._files
+        _call("unshare", _OWN_ROOT)  # other threads stay where they are
+        for each in namespaces:
+            _call("setns", each, 0)
+        os.fchdir(root)
+        os.chroot(".")
+        os.fchdir(folder)
+
+    def close(self) -> None:
+        while self._files:
+            os.close(self._files.pop())
+
+
+@contextmanager
+def _returning() -> Iterator[None]:
+    with defer_interrupts() as interrupts, closing(_Place()) as before:
+        try:
+            yield
+        finally:
+            before.enter()
+    if interrupts:
+        raise KeyboardInterrupt
+
+
+def _is_privileged() -> bool:
+    status = Path("/proc/thread-self/status").read_bytes()
+    return bool(int(status.partition(b"CapEff:")[2].split()[0], 16) >> _CAP_SYS_ADMIN & 1)
+
+
+def _enter_user_namespace() -> None:
+    """Gain the right to create namespaces, keeping the user ID. Children do not inherit it."""
+    if _is_privileged():
+        return
+    user, group = os.geteuid(), os.getegid()
+    _call("unshare", _NEW_USER)
+    Path("/proc/self/setgroups").write_bytes(b"deny")
+    Path("/proc/self/uid_map").write_bytes(b"%d %d 1" % (user, user))
+    Path("/proc/self/gid_map").write_bytes(b"%d %d 1" % (group, group))
+    _unshare()  # a run could not return to the host's namespaces
+
+
+def _unshare() -> None:
+    import fcntl  # not on every system
+
+    _call("unshare", sum(_NAMESPACES.values()))
+    _call("mount", None, b"/", None, _RECURSIVE | _PRIVATE, None)
+    with socket.socket() as control:
+        fcntl.ioctl(control, _SET_INTERFACE_FLAGS, struct.pack("16sH22x", b"lo", _UP))
+    with suppress(OSError):  # as in a container, any user may listen on port 443
+        Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").write_bytes(b"0")
+
+
+def _mount_privately(mounts: Mapping[Path, Path], keep: Collection[Path]) -> None:
+    """Show each source at its target path.
+
+    Mount points must not be created on the host, so the root becomes a copy in memory, whose
+    entries are bound to the real ones. A mount hides what its target holds, unless that includes a
+    path in ``keep``; then it adds to it.
+    """
+    folder = Path.cwd()
+    kept = {above for each in (*keep, folder) for above in _lineage(each.resolve())}
+    sources: dict[Path, Path] = {}
+    copied: set[Path] = set()
+    for target, source in sorted((each.resolve(), source) for each, source in mounts.items()):
+        if target in kept and source.is_dir():
+            copied.update(_lineage(target))
+            sources |= {target / each.name: each for each in source.iterdir()}
+        else:
+            copied.update(target.parents)
+            sources[target] = source
+    _call("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
+    _call("mount", None, bytes(_NEW_ROOT), None, _UNBINDABLE, None)
+
+    def inside(path: Path) -> Path:
+        return _NEW_ROOT / path.relative_to("/")
+
+    for directory in sorted(copied):
+        if sources.keys().isdisjoint(_lineage(directory)):
+            inside(directory).mkdir(exist_ok=True)
+            entries: list[Path] = []
+            with suppress(OSError):  # it does not exist on the host
+                entries = [e for e in directory.iterdir() if e not in copied and e not in sources]
+            for entry in entries:
+                with suppress(OSError):  # it has just been removed
+                    _bind(entry, inside(entry))
+    for target, source in sorted(sources.items()):
+        inside(target).parent.mkdir(parents=True, exist_ok=True)
+        _bind(source, inside(target))
+    os.chroot(_NEW_ROOT)
+    os.chdir(folder)
+
+
+def _lineage(path: Path) -> tuple[Path, ...]:
+    return path, *path.parents
+
+
+def _bind(source: Path, target: Path) -> None:
+    if source.is_symlink():
+        target.symlink_to(source.readlink())
+        return
+    if source.is_dir():
+        target.mkdir(exist_ok=True)
+    else:
+        target.touch()
+    _call("mount", bytes(source), bytes(target), None, _BIND | _RECURSIVE, None)
+
+
+def _call(function: str, *arguments: bytes | int | None) -> None:
+    words = [ctypes.c_ulong(each) if isinstance(each, int) else each for each in arguments]
+    if getattr(_libc(), function)(*words) < 0:
+        number = ctypes.get_errno()
+        raise OSError(number, f"{function}: {os.strerror(number)}")
+
+
+@cache
+def _libc() -> ctypes.CDLL:
+    return ctypes.CDLL(None, use_errno=True)

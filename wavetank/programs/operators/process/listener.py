@@ -1,0 +1,155 @@
+"""Connects real sockets on 127.0.0.1 to :class:`ServerConnection`, without threads or blocking."""
+
+from __future__ import annotations
+
+import selectors
+import socket
+import ssl
+from collections.abc import Callable
+from contextlib import suppress
+
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.serve.foreign_requests import why_foreign
+from wavetank.programs.serve.handler import IncomingRequest, error_response
+from wavetank.programs.serve.server import HOST
+from wavetank.programs.serve.wire import BadRequestError
+
+Ask = Callable[[ServerConnection, IncomingRequest], None]
+Tls = Callable[[], ssl.SSLContext]
+
+_TLS_HANDSHAKE = b"\x16"
+
+
+class _Client:
+    """One accepted socket, and the bytes that it has not taken yet."""
+
+    def __init__(
+        self, peer: socket.socket, selector: selectors.BaseSelector, ask: Ask, tls: Tls | None
+    ) -> None:
+        self._offer = tls
+        self._tls: ssl.SSLObject | None = None
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._peer, self._selector = peer, selector
+        self._unsent = bytearray()
+        self._talk = ServerConnection(ask, self._send, self._flush)
+        peer.setblocking(False)
+        with suppress(OSError):
+            peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        selector.register(peer, selectors.EVENT_READ, self)
+
+    def handle(self, events: int) -> None:
+        if events & selectors.EVENT_READ:
+            try:
+                data = self._peer.recv(1 << 16)
+            except BlockingIOError:
+                return
+            except OSError:
+                data = b""
+            if not data:
+                self.close()
+            elif not self._talk.is_closed:
+                try:
+                    if data := self._decrypt(data):
+                        self._talk.receive(data)
+                except ssl.SSLError:
+                    self.close()
+                except BadRequestError as error:
+                    self._talk.answer(error.answer)
+        self._flush()
+
+    def _decrypt(self, data: bytes) -> bytes:
+        """Return the plain bytes. The first byte of a connection tells whether it uses TLS."""
+        offer, self._offer = self._offer, None
+        if offer is not None and data.startswith(_TLS_HANDSHAKE):
+            self._tls = offer().wrap_bio(self._incoming, self._outgoing, server_side=True)
+        if self._tls is None:
+            return data
+        self._incoming.write(data)
+        data = b""
+        with suppress(ssl.SSLWantReadError):
+            while more := self._tls.read(1 << 16):
+                data += more
+        self._unsent += self._outgoing.read()
+        return data
+
+    def _send(self, data: bytes) -> None:
+        if self._tls is not None:
+            with suppress(ssl.SSLError):  # the client has left
+                self._tls.write(data)
+            data = self._outgoing.read()
+        self._unsent += data
+        self._flush()
+
+    def _flush(self) -> None:
+        if self._peer.fileno() < 0:
+            return
+        try:
+            with suppress(BlockingIOError):
+                del self._unsent[: self._peer.send(self._unsent) if self._unsent else 0]
+        except OSError:
+            self.close()
+            return
+        if self._talk.is_closed and not self._unsent:
+            self.close()
+        else:
+            events = selectors.EVENT_READ | (selectors.EVENT_WRITE if self._unsent else 0)
+            self._selector.modify(self._peer, events, self)
+
+    def close(self) -> None:
+        self._talk.is_closed = True
+        if self._peer.fileno() >= 0:
+            self._selector.unregister(self._peer)
+            self._peer.close()
+
+
+class Listener:
+    """An HTTP listener on a free port. ``ask`` is called with each complete request.
+
+    ``proxy``, if set, gets those that are addressed to another server. With ``tls``, which returns
+    a context, the port also serves HTTPS.
+    """
+
+    def __init__(self, ask: Ask, tls: Tls | None = None) -> None:
+        self._handle, self._tls = ask, tls
+        self.proxy: Ask | None = None
+        self._socket = socket.create_server((HOST, 0), backlog=socket.SOMAXCONN)
+        self._socket.setblocking(False)
+        self._selector = selectors.DefaultSelector()
+        self._selector.register(self._socket, selectors.EVENT_READ)
+        self.url = f"http://{HOST}:{self._socket.getsockname()[1]}"
+
+    def _ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        if self.proxy is not None and not request.target.startswith("/"):
+            self.proxy(talk, request)
+        elif why := why_foreign(request.headers, "http"):
+            talk.answer(error_response(403, why, "Forbidden"))
+        else:
+            self._handle(talk, request)
+
+    def poll(self, seconds: float) -> bool:
+        """Wait up to ``seconds`` for traffic, and process it. Return whether there was any."""
+        ready = self._selector.select(seconds)
+        for key, events in ready:
+            if key.data is None:
+                self._accept()
+            else:
+                key.data.handle(events)
+        return bool(ready)
+
+    def _accept(self) -> None:
+        with suppress(OSError):
+            while True:
+                _Client(self._socket.accept()[0], self._selector, self._ask, self._tls)
+
+    def disconnect(self) -> None:
+        """Close all connections, including those that have not been accepted yet."""
+        self._accept()
+        for key in tuple(self._selector.get_map().values()):
+            if key.data is not None:
+                key.data.close()
+
+    def close(self) -> None:
+        """Close all connections and stop listening."""
+        self.disconnect()
+        self._selector.close()
+        self._socket.close()

@@ -1,0 +1,152 @@
+"""Runs the faults of a process hunt in parallel. Each run needs its own network namespace.
+
+A fork inherits the fault-free runs so far, judges one run with faults, and returns only counts.
+The parent repeats a run that it has to know: one that violates an invariant, or that has changed
+what is expected of others.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from multiprocessing.connection import wait
+from typing import Any, cast
+
+from attrs import frozen
+
+from wavetank.core.support.forking import ForkedCall
+from wavetank.programs.operators.hunt import OperatorHuntResult
+from wavetank.programs.operators.interface import OperatorRun
+from wavetank.programs.operators.permissions import MissingRule
+from wavetank.programs.operators.plan import OperatorPlan
+from wavetank.programs.operators.process.hunt import ProcessHunt
+from wavetank.programs.operators.search_order import Attempt
+from wavetank.programs.serve.fault_schedule import InjectedFault
+from wavetank.search.hunts.budget import Budget
+
+
+@frozen
+class _Report:
+    """What one attempt has added to the records of a hunt, which have the same names."""
+
+    runs: int
+    steps: int
+    undecided: int
+    has_injected: bool
+    refused: dict[str, None]
+    unanswered: dict[str, None]
+    notes: dict[str, None]
+    missing_rules: set[MissingRule]
+    unrepeated: list[str]
+    premature: dict[frozenset[str], str]
+    violations: dict[str, str]
+    has_new_expectation: bool
+
+
+class ParallelProcessHunt(ProcessHunt):
+    """A :class:`ProcessHunt` with up to ``jobs`` runs at a time."""
+
+    def __init__(self, *arguments: Any, jobs: int, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.jobs = jobs
+        self._pending: dict[ForkedCall[_Report], Attempt] = {}
+        self._reported: dict[Attempt, dict[str, str]] = {}
+        self._budget, self._began = Budget(), 0.0
+
+    def go(
+        self,
+        budget: Budget,
+        seed: int,
+        findings: int = 1,
+        on_progress: Callable[[], None] = lambda: None,
+    ) -> OperatorHuntResult:
+        """Run plans until ``findings`` different violations are found or the budget is spent."""
+        self._budget, self._began = budget, time.perf_counter()
+        try:
+            return super().go(budget, seed, findings, on_progress)
+        finally:
+            while self._pending:
+                self._pending.popitem()[0].close()
+
+    def _is_spent(self, budget: Budget, began: float) -> bool:
+        """Return False: the plans end instead, once every run that has begun is judged."""
+        return False
+
+    def _plans(self, seed: int) -> Iterator[Attempt]:
+        """Yield the attempts that this process must make, and give the others to forks."""
+        for attempt in super()._plans(seed):
+            if self.jobs == 1 or attempt[1] == () or not self._delegate(attempt):
+                yield attempt
+            # Beyond the budget, each result decides whether another run is needed.
+            while len(self._pending) >= (1 if self._has_done_enough(self._budget) else self.jobs):
+                yield from self._collect(None)
+            yield from self._collect(0)
+            if super()._is_spent(self._budget, self._began):
+                break
+        while self._pending:
+            yield from self._collect(None)
+
+    def _delegate(self, attempt: Attempt) -> bool:
+        self.oracle.fault_free(attempt[0])
+        self.on_run(self._phase)
+        try:
+            self._pending[ForkedCall(partial(self._report, *attempt))] = attempt
+        except OSError:  # no more processes
+            return False
+        self.runs += 1
+        return True
+
+    def _report(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> _Report:
+        """Judge an attempt. This runs in a fork."""
+        self.on_run = lambda phase: None
+        self.steps, self.undecided, self.unrepeated = 0, 0, []
+        runs, expected = self.runs, self._oracle.expected(plan.errands)
+        tank = self.judged(plan, given).tank
+        return _Report(
+            self.runs - runs,
+            self.steps,
+            self.undecided,
+            self.has_injected,
+            self.refused,
+            self.unanswered,
+            self.notes,
+            self.missing_rules,
+            self.unrepeated,
+            self.premature,
+            {name: "; ".join(tank.evidence(name)[:1]) for name in tank.broken},
+            self._oracle.expected(plan.errands) is not expected,
+        )
+
+    def _collect(self, timeout: float | None) -> Iterator[Attempt]:
+        """Count the attempts that have ended, and yield those that this process must repeat."""
+        ready = wait(cast(Any, list(self._pending)), timeout)
+        for call in [each for each in self._pending if each in cast(Any, ready)]:
+            report, attempt = call.result(), self._pending.pop(call)
+            self.runs -= 1
+            if report is None:  # an error will be raised here too
+                yield attempt
+                continue
+            self.runs += report.runs
+            self.steps += report.steps
+            self.has_injected |= report.has_injected
+            self.refused |= report.refused
+            self.unanswered |= report.unanswered
+            self.notes |= report.notes
+            self.missing_rules |= report.missing_rules
+            self.unrepeated += report.unrepeated
+            self.premature |= report.premature
+            if report.violations or report.has_new_expectation:
+                self._reported[attempt] = report.violations
+                yield attempt
+            else:
+                self.undecided += report.undecided
+                self.note_attempt(*attempt)
+
+    def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
+        """Run and judge a plan. A violation that only a fork has seen rules out a pass."""
+        reported = self._reported.pop((plan, given), {})
+        outcome = super().judged(plan, given)
+        lost = (name for name in reported if name not in outcome.tank.broken)
+        self.unrepeated += [f"{name}: {reported[name]}" for name in lost]
+        return outcome

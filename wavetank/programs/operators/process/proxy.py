@@ -1,0 +1,109 @@
+"""The HTTP proxy through which an operator process reaches users' mocks. It forwards nothing.
+
+It shares the listener of the API server. HTTPS ends here, with certificates of a temporary CA.
+"""
+
+from __future__ import annotations
+
+import ssl
+from contextlib import suppress
+from functools import cache, partial
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.operators.mock_calls import addressed
+from wavetank.programs.operators.mocks import HTTP, has_mocks
+from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.operators.simulation import OperatorSimulation
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
+from wavetank.programs.serve.wire import BadRequestError
+
+_CA_VARIABLES = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "AWS_CA_BUNDLE")
+_TLS_HANDSHAKE = b"\x16"
+
+
+@cache
+def _authority() -> Any:
+    if find_spec("trustme") is None:
+        raise BadInput("mock_http needs trustme, which is not installed: pip install trustme")
+    import trustme
+
+    return trustme.CA(organization_name="wavetank")
+
+
+@cache
+def _context_for(host: str) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    _authority().issue_cert(host).configure_cert(context)
+    return context
+
+
+def attach_proxy(
+    tank: OperatorSimulation, listener: Listener, home: Path, *, is_isolated: bool
+) -> dict[str, str]:
+    """Make the listener a proxy, and return the environment variables that lead to it.
+
+    Without mocks it only names the calls that would fail anyway, in an isolated process.
+    """
+    if not (is_isolated or has_mocks(HTTP)):
+        return {}
+    listener.proxy = partial(_serve, tank)
+    proxies = {"http_proxy": listener.url, "https_proxy": listener.url, "no_proxy": "localhost"}
+    variables = proxies | {name.upper(): value for name, value in proxies.items()}
+    if has_mocks(HTTP):
+        (home / "mock-ca.crt").write_bytes(_authority().cert_pem.bytes())
+        variables |= dict.fromkeys(_CA_VARIABLES, str(home / "mock-ca.crt"))
+        variables["NODE_USE_ENV_PROXY"] = "1"
+    return variables
+
+
+def _serve(tank: OperatorSimulation, talk: ServerConnection, request: IncomingRequest) -> None:
+    """Handle a request whose target is a whole URL, or a CONNECT."""
+    host, _, port = request.target.rpartition(":")
+    if request.method != "CONNECT":
+        tank.ask(talk, request)
+    elif port.isdecimal() and len(port) < 6 and tank.mocks.accepts(host.strip("[]"), int(port)):
+        talk.upgrade(ServerResponse(200, b""), _Tunnel(tank, talk, request.target).receive)
+    else:
+        talk.answer(error_response(502, f"no mock answers at {request.target}"))
+
+
+class _Tunnel:
+    """A connection inside a CONNECT to ``origin``, with TLS if the client begins a handshake."""
+
+    def __init__(self, tank: OperatorSimulation, outer: ServerConnection, origin: str) -> None:
+        self._tank, self._outer, self._origin = tank, outer, origin
+        self._inner = ServerConnection(
+            lambda talk, request: tank.ask(talk, addressed(request, origin)), self._send, outer.end
+        )
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls: ssl.SSLObject | None = None
+        self._is_new = True
+
+    def receive(self, data: bytes) -> None:
+        try:
+            if self._is_new and data.startswith(_TLS_HANDSHAKE):
+                context = _context_for(self._origin.rpartition(":")[0].strip("[]"))
+                self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=True)
+            self._is_new = False
+            if self._tls is None:
+                self._inner.receive(data)
+                return
+            self._incoming.write(data)
+            with suppress(ssl.SSLWantReadError):
+                while plain := self._tls.read(1 << 16):
+                    self._inner.receive(plain)
+            self._outer.write(self._outgoing.read())
+        except (ssl.SSLError, UnicodeError, BadRequestError):
+            attempt = f"reach {self._origin} without HTTP/1 or without trusting $SSL_CERT_FILE"
+            self._tank.note_refusal(attempt)
+            self._outer.end()
+
+    def _send(self, data: bytes) -> None:
+        if self._tls is not None and not self._outer.is_closed:
+            self._tls.write(data)
+            data = self._outgoing.read()
+        self._outer.write(data)

@@ -1,0 +1,275 @@
+"""Runs with a second operator process: the new version in an upgrade, or a standby replica.
+
+In a failover, the leader's requests for Leases fail until the standby has taken over, and beyond.
+All its other requests still succeed, so only the leader itself can stop its work. After the next
+user operation it gets a head start, or its successor could leave it nothing to write.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.operators.lifecycle import UPGRADE
+from wavetank.programs.operators.process.group import ProcessGroup
+from wavetank.programs.operators.process.pod import OperatorPod
+from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation, is_election
+from wavetank.programs.operators.process.simulation import (
+    ProcessSimulation,
+    Waiting,
+    with_json_body,
+)
+from wavetank.programs.operators.request_text import describe_target, describe_write
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.serve.fault_schedule import FAILOVER, FaultSchedule
+from wavetank.programs.serve.handler import IncomingRequest, error_response
+
+HEAD_START_S = 3.0
+"""Seconds for which the successor's writes wait, if the former leader still runs."""
+TAKEOVER_LEASES, TAKEOVER_MARGIN_S = 3, 30
+"""A standby must take over within this many lease durations, plus this many seconds."""
+
+_NEEDS_NO_LEADER = re.compile(
+    r"(Event|Lease|\w+Review|\w+WebhookConfiguration|CustomResourceDefinition|APIService)\b"
+)
+"""Kinds that every replica may write: it reports, authenticates and serves webhooks by itself."""
+
+
+class ReplicaSimulation(ProcessSimulation):
+    """A run in which ``pod`` may be replaced. With an upgrade, it begins as ``old_command``."""
+
+    def __init__(
+        self,
+        config: Any,
+        errands: Sequence[UserOperation],
+        fate: FaultSchedule,
+        waiting: Waiting,
+        name: str,
+        command: Sequence[str],
+        home: Path,
+        old_command: Sequence[str] = (),
+    ) -> None:
+        self._other: OperatorPod | None = None
+        self._polled_pod: OperatorPod | None = None
+        self._program, self._home = (name, command), home
+        self._later_pods = ExitStack()
+        self._senders: WeakKeyDictionary[ServerConnection, OperatorPod] = WeakKeyDictionary()
+        self._contenders: set[OperatorPod] = set()
+        self._held: list[tuple[ServerConnection, IncomingRequest]] | None = None
+        self._has_failed_over = self._is_cut_off = False
+        self._lost_lease = self._other_exit = ""
+        first = ("--from: the old operator", old_command) if UPGRADE in errands else self._program
+        super().__init__(config, errands, fate, waiting, *first, home)
+
+    def play(self) -> None:
+        """Perform the whole run, and release all replicas."""
+        with self._later_pods:
+            super().play()
+
+    def _new_pod(self, role: str) -> OperatorPod:
+        (home := self._home / role).mkdir()
+        pod = OperatorPod(self, *self._program, home, hostname=role)
+        return self._later_pods.enter_context(closing(pod))
+
+    def _use(self, pod: OperatorPod) -> None:
+        self.pod, self._listener, self.process = pod, pod.listener, pod.process
+
+    # -- Upgrade ----------------------------------------------------------------------------------
+
+    def _upgrade(self) -> None:
+        if self.exits and not self.fate.struck:
+            raise BadInput(self.exits[0])
+        super()._upgrade()
+        self.pod_names.clear()
+        self._use(self._new_pod("upgraded"))
+        self.failures.switch_log(self.process.log_from)
+
+    # -- Failover ---------------------------------------------------------------------------------
+
+    def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
+        """Send a user's request, after a failover if the schedule has one."""
+        if self._has_failed_over or all(each.what != FAILOVER.what for each in self.fate.struck):
+            return super().perform(operation, is_retry=is_retry)
+        self._has_failed_over = True
+        if why := self._start_standby() or self._depose_leader():
+            self.notes.append(f"not tested: failover, because {why}")
+            self.skipped_fault = why
+            self._stop_other()
+        self._sync()
+        conflicts = super().perform(operation, is_retry=is_retry)
+        self._stir()
+        self._held = []
+        self._wait_until(lambda: self._other is None or bool(self.election_errors), HEAD_START_S)
+        held, self._held = self._held, None
+        for talk, request in held:
+            super().ask(talk, request)
+        self._note_activity()
+        return conflicts
+
+    def _start_standby(self) -> str:
+        """Start a second replica, and wait until it stands for election. Return why it cannot."""
+        if not (self.is_up and self._wait_until(lambda: bool(self._holders()), TAKEOVER_MARGIN_S)):
+            return "the operator holds no Lease"
+        if not self._can_wait(duration := max(self.leases.values())):
+            return f"a lease of {duration} s needs a larger --patience"
+        leader, standby = self.pod, self._new_pod("standby")
+        self._use(standby)
+        try:
+            self._launch()
+        finally:
+            self._use(leader)
+        self._other = standby
+        self.tell("a second replica starts")
+        self._wait_until(lambda: standby in self._contenders or not self._other, self.waiting.limit)
+        if self._other is not standby:
+            return f"a second replica cannot run here: {self._other_exit}"
+        return "" if standby in self._contenders else "a second replica does not ask for the Lease"
+
+    def _depose_leader(self) -> str:
+        """Cut the leader off until the standby holds its Leases. Return why that tests nothing."""
+        assert self._other is not None
+        former, standby, holders = self.pod, self._other, self._holders()
+        if not holders:
+            return "the operator holds no Lease"
+        self._use(standby)
+        self.failures.switch_log(self.process.log_from)
+        self._other, self._is_cut_off = former, True
+        self._contenders.clear()
+        self.tell("  ! the leader can no longer renew its Lease")
+        lease = f"Lease {min(holders)}"
+        before = {key: self.session.plane.stored_object("Lease", key) for key in holders}
+        seconds = TAKEOVER_LEASES * max(self.leases.values()) + TAKEOVER_MARGIN_S
+        expiry = self._operator_time() + max(self.leases.values())
+
+        def is_rewritten() -> bool:
+            plane = self.session.plane
+            return all(plane.stored_object("Lease", key) != old for key, old in before.items())
+
+        if not self._wait_until(is_rewritten, seconds):
+            self.kill(1)
+            if former not in self._contenders or len(holders) > 1:
+                return f"{lease} does not behave like that of a leader election"
+            self.election_errors[f"no replica takes over {lease} within {seconds} s"] = None
+        elif holders.items() & self._holders().items():
+            return "both replicas have the same identity"
+        else:
+            self.tell(f"the second replica takes over {lease}")
+            if not former.process.clock.is_controlled:  # it may have had no CPU to notice its loss
+                self._wait_until(lambda: self._other is None, expiry - self._operator_time())
+            self._lost_lease = lease
+            self.notes.append(f"failover: a second replica took over {lease}")
+        return ""
+
+    def _holders(self) -> dict[str, str]:
+        stored = ((key, self.session.plane.stored_object("Lease", key)) for key in self.leases)
+        return {key: o.spec.holder_identity for key, o in stored if o and o.spec.holder_identity}
+
+    def _can_wait(self, seconds: float) -> bool:
+        return seconds <= self.waiting.limit
+
+    def _wait_until(self, is_done: Callable[[], bool], seconds: float) -> bool:
+        """Serve both replicas for up to ``seconds`` on their clock."""
+        end = self._operator_time() + seconds
+        while not (is_done() or self.is_over) and self._operator_time() < end:
+            self._wait_at_most(end - self._operator_time())
+        self._deadline, self._idle = self.spent + self.waiting.limit, 0.0
+        return is_done()
+
+    def _wait_at_most(self, seconds: float) -> None:
+        self._idle = 0.0  # this is no pause of the operator
+        self.wait_a_moment()
+
+    # -- The other replica ------------------------------------------------------------------------
+
+    def ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        """Queue a request, and remember which replica has sent it."""
+        self._senders.setdefault(talk, self._polled_pod or self.pod)
+        super().ask(talk, request)
+
+    def _handle(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        sender = self._senders.get(talk, self.pod)
+        if self._has_failed_over and is_election(request):
+            self._contenders.add(sender)
+            if self._is_cut_off and sender is not self.pod:
+                talk.answer(error_response(503, "the Lease is unreachable", "ServiceUnavailable"))
+                return
+        elif request.method not in ("GET", "HEAD") and not talk.is_closed:
+            if sender is self.pod and self._held is not None:
+                self._held.append((talk, request))
+                return
+            if sender is not self.pod and self._lost_lease:
+                self._note_former_leader(with_json_body(request))
+        super()._handle(talk, request)
+
+    def _note_former_leader(self, request: IncomingRequest) -> None:
+        """Record a write, unless it is to what a replica maintains for itself."""
+        words = describe_write(request, 200, self._rows())
+        target = describe_target(request, self._rows()).rpartition(" of ")[2]
+        is_own = target in self.start_up_objects or any(n in target for n in self.pod_names)
+        if words and not (is_own or _NEEDS_NO_LEADER.match(target) or "dryRun=" in request.target):
+            if not self.election_errors:
+                self.tell("  ! the next request is from the former leader")
+            error = f"the former leader {words} after it has lost {self._lost_lease}"
+            self.election_errors[error] = None
+
+    def _processes(self) -> list[ProcessGroup]:
+        self._note_other_exit()
+        return super()._processes() + ([self._other.process] if self._other else [])
+
+    def _poll(self, seconds: float) -> bool:
+        self._polled_pod = self._other
+        has_traffic = self._other is not None and self._other.listener.poll(0)
+        self._polled_pod = None
+        return super()._poll(0 if has_traffic else seconds) or has_traffic
+
+    def _note_other_exit(self) -> None:
+        if self._other is not None and (code := self._other.process.exit_code) is not None:
+            self._other_exit = str(self._other.process.error("exited")).splitlines()[-1].strip()
+            who = "former leader" if self._is_cut_off else "second replica"
+            self.tell(f"the {who} exits with code {code}")
+            self._stop_other()
+
+    def _stop_other(self) -> None:
+        other, self._other = self._other, None
+        if other is not None:
+            other.process.kill()
+            other.listener.disconnect()
+
+    def kill(self, seconds: float) -> None:
+        """Kill all replicas. One restarts after ``seconds``."""
+        self._stop_other()
+        super().kill(seconds)
+
+    def end_faults(self) -> None:
+        """Stop injecting faults. One replica remains."""
+        self._stop_other()
+        super().end_faults()
+
+
+class SimulatedTimeReplicas(ReplicaSimulation, SimulatedTimeSimulation):
+    """Such a run on a controlled clock, which both replicas share."""
+
+    def _replicas(self) -> list[OperatorPod]:
+        self._note_other_exit()
+        return super()._replicas() + ([self._other] if self._other else [])
+
+    def _await_idle(self, pod: OperatorPod) -> float:
+        self._polled_pod = pod
+        try:
+            return super()._await_idle(pod)
+        finally:
+            self._polled_pod = None
+
+    def _can_wait(self, seconds: float) -> bool:
+        return True
+
+    def _wait_at_most(self, seconds: float) -> None:
+        if self.agenda.next_due > self.agenda.now + seconds:
+            self.agenda.after(seconds, lambda: None)
+        self.wait_a_moment()

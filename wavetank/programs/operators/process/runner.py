@@ -1,0 +1,110 @@
+"""The :class:`OperatorRunner` for a command. Each run has a new cluster, port and home."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.platforms import require_posix
+from wavetank.core.support.watchdog import watched_folder
+from wavetank.programs.operators.interface import OperatorRun
+from wavetank.programs.operators.process.certificates import can_issue
+from wavetank.programs.operators.process.clock import UncontrollableError, go_binary
+from wavetank.programs.operators.process.replicas import ReplicaSimulation, SimulatedTimeReplicas
+from wavetank.programs.operators.process.simulation import ProcessSimulation, Waiting
+from wavetank.programs.operators.request_text import describe_no_answer
+from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.serve.fault_schedule import FaultSchedule
+
+_ABOUT_TLS = re.compile(rb"(?i)protocol|ssl|\btls|https(?!://)|certificate.authority")
+
+
+class ProcessRunner:
+    """Runs ``command``, and ``old_command`` before an upgrade. ``waiting`` applies to the next run.
+
+    ``longest_pause`` is the longest idle time after which the operator wrote in a fault-free run.
+    ``why_real_time`` says why the operator's clock is not simulated, or is "" if it is.
+    ``on_first_start`` is called with lines that say what the operator gets from its manifests.
+    """
+
+    def __init__(
+        self, command: Sequence[str], waiting: Waiting, old_command: Sequence[str] = ()
+    ) -> None:
+        require_posix("--operator with a command")
+        self.command, self.waiting = tuple(command), waiting
+        self.old_command = tuple(old_command)
+        self.longest_pause = 0.0
+        self._has_run = self._needs_tls = False
+        self.why_real_time = ""
+        try:
+            for program in (self.command[0], *old_command[:1]):
+                go_binary(program, os.environ)
+        except UncontrollableError as error:
+            self.why_real_time = str(error)
+        self.on_first_start: Callable[[Sequence[str]], None] = lambda taken: None
+
+    def _announce(self, taken: Sequence[str]) -> None:
+        announce, self.on_first_start = self.on_first_start, lambda taken: None
+        announce(taken)
+
+    @property
+    def name(self) -> str:
+        """The program and its script. Other arguments could be secret, and a trace has the name."""
+        program, *arguments = self.command
+        scripts = [each for each in arguments[:1] if Path(each).is_file()]
+        return " ".join(Path(each).name for each in (program, *scripts))
+
+    def run(
+        self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+    ) -> OperatorRun:
+        """Run the operator to the end. Raises ``BadInput``, with its log, if it does not work."""
+        simulation = ReplicaSimulation if self.why_real_time else SimulatedTimeReplicas
+        with watched_folder("wavetank-operator-") as home:
+            tank = simulation(
+                config, errands, fate, self.waiting, self.name, self.command, home, self.old_command
+            )
+            tank.pod.on_start, tank.needs_tls = self._announce, self._needs_tls
+            try:
+                tank.play()
+                if not self._has_run:
+                    _require_work(tank)
+            except UncontrollableError as error:
+                if self._has_run or fate.counts:
+                    raise BadInput(f"{self.name}: {error}") from None
+                self.why_real_time = str(error)
+                return self.run(config, errands, fate)
+            except BadInput:
+                if not self._may_need_tls(tank):
+                    raise
+                self._needs_tls = True
+                fate = FaultSchedule(fate.seed, fate.given, without=fate.without)
+                return self.run(config, errands, fate)
+        self._has_run = True
+        if not fate.struck:
+            self.longest_pause = max(self.longest_pause, tank.longest_pause)
+        return OperatorRun(
+            tank, tuple(errands), tuple(fate.struck), tuple(tank.log), (), tuple(tank.exits)
+        )
+
+    def _may_need_tls(self, tank: ProcessSimulation) -> bool:
+        """Return whether the first run may have failed because a client refuses plain HTTP."""
+        if self._has_run or self._needs_tls or not (self.why_real_time and can_issue()):
+            return False
+        return bool(_ABOUT_TLS.search(tank.process.log_from(0)))
+
+
+def _require_work(tank: ProcessSimulation) -> None:
+    if tank.exits:
+        raise BadInput(tank.exits[0])
+    if not tank.has_connected:
+        raise tank.process.error(
+            f"sent no request within {tank.waiting.limit:g} s; it must use $KUBECONFIG, or get "
+            "{kubeconfig} as an argument, and a slow start needs a larger --patience"
+        )
+    if not (tank.writes or tank.is_cut_short or tank.has_rejections):
+        why = f", and {describe_no_answer([*tank.refused])}" if tank.refused else ""
+        raise tank.process.error(f"made no API writes in response to any user operation{why}")

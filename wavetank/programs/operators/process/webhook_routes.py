@@ -1,0 +1,83 @@
+"""Which webhook Services lead to the operator, and to which of its ports."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.model.api.carried import items_of, within
+from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.wire import Rest
+from wavetank.model.apiserver.admission.behaviour import behaviour_in
+from wavetank.model.apiserver.real_conversion import has_real_webhook
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.same import once
+from wavetank.programs.operators.manager import Manager, manager_of
+
+DEFAULT_PORT = 9443
+"""The port of controller-runtime's webhook server."""
+
+
+def real_webhooks(config: KubeConfig) -> Iterator[tuple[str, Rest]]:
+    """Yield the name and settings of each webhook whose behaviour no annotation simulates."""
+    for obj in config.objects:
+        if obj.kind.endswith("WebhookConfiguration"):
+            for _, hook in items_of(obj.rest, "webhooks"):
+                if not behaviour_in(obj.metadata.annotations, hook["name"]):
+                    yield hook["name"], hook
+        elif isinstance(obj, CustomResourceDefinition) and has_real_webhook(obj):
+            hook = within(obj.spec.rest, "conversion", "webhook")
+            yield f"conversion of {obj.metadata.name}", hook
+
+
+@once
+def service_ports(config: KubeConfig) -> dict[str, int]:
+    """Return the operator's port for each ``namespace/name:port`` that leads to it.
+
+    A webhook's Service that the manifests lack is taken to be the operator's.
+    """
+    manager, ports, known = manager_of(config), {}, set()
+    for service in (encode_object(each) for each in config.objects if each.kind == "Service"):
+        known.add(key := "{namespace}/{name}".format_map(service["metadata"]))
+        for port in service["spec"].get("ports", ()) if _selects(service, manager) else ():
+            ports[f"{key}:{port['port']}"] = _number(port.get("targetPort", port["port"]), manager)
+    for _, hook in real_webhooks(config):
+        if (address := service_address(hook)) and address.partition(":")[0] not in known:
+            ports[address] = _number("webhook-server", manager)
+    return ports
+
+
+def service_address(webhook: Rest) -> str:
+    """Return a webhook's Service as ``namespace/name:port``, or "" if it has a URL."""
+    service = within(webhook, "clientConfig", "service")
+    return f"{service['namespace']}/{service['name']}:{service.get('port', 443)}" if service else ""
+
+
+def own_webhooks(config: KubeConfig) -> list[str]:
+    """Return the names of the webhooks that the operator serves."""
+    ports = service_ports(config)
+    return [name for name, hook in real_webhooks(config) if service_address(hook) in ports]
+
+
+def _selects(service: dict[str, Any], manager: Manager | None) -> bool:
+    selector = service["spec"].get("selector")
+    if manager is None or not selector:
+        return bool(selector)
+    labels = manager.template.get("metadata", {}).get("labels", {})
+    is_near = service["metadata"]["namespace"] == manager.namespace
+    return bool(is_near and selector.items() <= labels.items())
+
+
+def _number(port: int | str, manager: Manager | None) -> int:
+    if isinstance(port, int):
+        return port
+    declared = () if manager is None else manager.container.get("ports", ())
+    return next((p["containerPort"] for p in declared if p.get("name") == port), DEFAULT_PORT)
+
+
+def service_names(config: KubeConfig) -> tuple[str, ...]:
+    """Return the DNS names that the operator's certificate must have."""
+    keys = (address.partition(":")[0].split("/") for address in service_ports(config))
+    hosts = sorted({f"{name}.{namespace}.svc" for namespace, name in keys})
+    return (*hosts, *(f"{host}.cluster.local" for host in hosts))

@@ -1,0 +1,78 @@
+"""What a Python operator gets from its Deployment. It has no volumes and no arguments."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+from wavetank.model.api.objects import encode_object
+from wavetank.model.apiserver.rbac import Access, Policy
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.programs.operators.manager import manager_of, operator_user
+from wavetank.programs.operators.process.container import Container, expand
+from wavetank.programs.operators.program import OperatorProgram
+from wavetank.programs.operators.sandbox.network import HOST, PORT
+
+_NAMESPACE_OPTION = re.compile(r"(?<!\S)(?:-n|--namespace)[= ]([\w*?,!-]+)")
+_LEADS_ELSEWHERE = re.compile(r"(?i)(https?|all)_proxy|KUBECONFIG|KUBERNETES_SERVICE_\w+")
+
+
+class PodSettings(NamedTuple):
+    """The operator's ``namespace``, ``variables``, and the namespaces that kopf is limited to."""
+
+    namespace: str
+    variables: dict[str, str]
+    watched: list[str]
+
+
+def pod_settings(program: OperatorProgram, config: KubeConfig, plane: ControlPlane) -> PodSettings:
+    """Return the settings for a start. Variables that name a mounted file are left out."""
+    if (manager := manager_of(config)) is None:
+        return PodSettings("default", {}, [])
+    spec, metadata = manager.container, manager.template.get("metadata", {})
+    own = (
+        encode_object(each)
+        for each in plane.objects("Pod")
+        if each.metadata.namespace == manager.namespace
+        and metadata.get("labels", {}).items() <= dict(each.metadata.labels).items()
+    )
+    pod = next(own, manager.template | {"metadata": manager.workload["metadata"] | metadata})
+    mounts = [each["mountPath"] for each in spec.get("volumeMounts", ())]
+    variables = {
+        name: value
+        for name, value in Container(plane, pod, spec, dict, bytes).variables(os.environ).items()
+        if not (_LEADS_ELSEWHERE.fullmatch(name) or any(map(Path(value).is_relative_to, mounts)))
+    }
+    folder = program.path.parent if program.path else Path(program.name.partition(".")[0])
+    if _has_official_client(folder.absolute()):
+        variables |= {"KUBERNETES_SERVICE_HOST": HOST, "KUBERNETES_SERVICE_PORT": str(PORT)}
+    line = expand(" ".join((*spec.get("command", ()), *spec.get("args", ()))), variables)
+    watched = _NAMESPACE_OPTION.findall(line)
+    return PodSettings(
+        manager.namespace, variables, watched if watched and _is_confined(config) else []
+    )
+
+
+@cache
+def _has_official_client(folder: Path) -> bool:
+    """Return whether it loads the in-cluster configuration in the only way that is simulated."""
+    for file in (*folder.glob("*.py"), *folder.glob("*/*.py")):
+        with suppress(OSError):
+            if file.is_file() and b"load_incluster_config" in file.read_bytes():
+                return True
+    return False
+
+
+def _is_confined(config: KubeConfig) -> bool:
+    """Return whether its role forbids listing a custom kind across namespaces."""
+    user, policy = operator_user(config), Policy(config.objects)
+    names = (o.metadata.name for o in config.objects if o.kind == "CustomResourceDefinition")
+    return user is not None and not all(
+        policy.authorize(user, Access("list", group, plural, "")).allowed
+        for plural, _, group in (name.partition(".") for name in names)
+    )

@@ -1,0 +1,263 @@
+"""What an operator has done in one run: its requests, its writes, and what it did not find."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from wavetank.invariants.served.final_state import (
+    IGNORED_KINDS,
+    lasting_status,
+    object_name,
+)
+from wavetank.invariants.served.operators import (
+    CreatedByUid,
+    record_creation,
+)
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.json_text import json_text
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.rows import Kind
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.operators import OPERATOR
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.programs.operators.failures import Failures
+from wavetank.programs.operators.request_text import (
+    changed_fields,
+    describe_changes,
+    describe_write,
+    is_bookkeeping,
+    is_kopf_state,
+)
+from wavetank.programs.operators.secret_values import SecretValues
+from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.serve.discovery import served_kinds
+from wavetank.programs.serve.fault_schedule import InjectedFault
+from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
+from wavetank.programs.serve.session import Session
+
+MIN_HEARTBEAT_INTERVAL_S = 0.9
+"""Status updates of one object that are this far apart come from a timer, not from a hot loop."""
+
+_ROUTINE_WRITES = ("creates Event ", "patches Event ", "updates Lease ", "patches Lease ")
+
+
+class RunRecords:
+    """The records of one operator run in a cluster with the configuration ``config``.
+
+    ``clock`` returns the seconds since the start of the run. The operator has converged if it has
+    not written in the last ``quiet_period`` seconds of the run.
+
+    - ``session``: the simulated cluster.
+    - ``log``: every request with its response code, and every watch delivery.
+    - ``story``: timestamped events for the report.
+    - ``made``: the objects that the operator has created.
+    - ``created``: the same objects as they were created, without Events and Leases.
+    - ``changed``: the names of other objects that it has updated.
+    - ``writes``: the times of its effective writes, except periodic status updates.
+    - ``crash_points``: those writes as faults know them, by request and occurrence.
+    - ``last_effect``: the time of its last write for a resource that was more than a finalizer or
+      kopf's bookkeeping, or None.
+    - ``failures``: its rejected requests and the errors in its log.
+    - ``rejected``: the user operations that the API server rejected, with its status and message.
+    - ``errors``: the exceptions that it logged.
+    - ``refused``: what it was not allowed to do, such as a connection, with the time of the last
+      attempt.
+    - ``start_up_objects``: the names of the objects that it wrote before there was any resource.
+    - ``leases``: the durations of the Leases that it acquired before it began to work, by key.
+    - ``election_errors``: how a failover went wrong. ``skipped_fault``: why it was not possible.
+    - ``notes``: what the report says about the run, whatever the verdict.
+    """
+
+    def __init__(
+        self, session: Session, config: Any, clock: Callable[[], float], quiet_period: float
+    ) -> None:
+        self.session, self.config = session, config
+        self.clock, self.quiet_period = clock, quiet_period
+        self.log: list[str] = []
+        self.story: list[tuple[float, str]] = []
+        self.made: CreatedByUid = FrozenMap()
+        self.created: list[Any] = []
+        self.changed: set[str] = set()
+        self.conceal = SecretValues(session).conceal
+        self.failures = Failures(clock, self.conceal)
+        self.rejected: dict[UserOperation, tuple[int, str]] = {}
+        self.writes: list[float] = []
+        self.crash_points: list[tuple[str, int]] = []
+        self.last_effect: float | None = None
+        self.errors: list[str] = []
+        self.refused: dict[str, float] = {}
+        self.start_up_objects: set[str] = set()
+        self.leases: dict[str, int] = {}
+        self.election_errors: dict[str, None] = {}
+        self.skipped_fault = ""
+        self.notes: list[str] = []
+        self._ended: float | None = None
+        self._not_found: dict[str, float] = {}
+        self._needs: dict[str, str] = {}
+        self._existed: set[str] = set()
+        self._updated: dict[str, float] = {}
+        self._known: tuple[Any, dict[str, Kind]] | None = None
+        self._deleted: dict[str, str] = {}
+        self._statuses: set[str] = set()
+        self._operations = self._made_at_start = 0
+        self.is_blocked_from_start = False
+        self._starts_with_resource = any(isinstance(o, CustomResource) for o in config.objects)
+
+    def tell(self, words: str) -> None:
+        """Add a timestamped event to the report."""
+        self.story.append((self.clock(), words))
+
+    def note_error(self, error: str) -> None:
+        """Record an exception of the operator."""
+        self.errors.append(error)
+        self.tell(f"the operator raises {error}")
+
+    def note_refusal(self, attempt: str) -> None:
+        """Record that the operator was kept from reaching something: ``connect to db:5432``."""
+        if attempt not in self.refused:
+            self.tell(f"the operator tries to {attempt}, which is blocked")
+        self.refused[attempt] = self.clock()
+        self.is_blocked_from_start |= not (self._operations or self._starts_with_resource)
+
+    def _record_writes(self) -> str:
+        """Record the effects of the last request. Return a description of what it updated."""
+        now, description = self.clock(), ""
+        for event in self.session.seen:
+            if not isinstance(event, ApiEvent) or event.by != OPERATOR:
+                continue
+            self.made = record_creation(self.made, event)
+            if not (self._operations or self._starts_with_resource):
+                self.start_up_objects.add(object_name(event.obj))
+            if event.kind == "Lease" and self.last_effect is None:
+                self._record_lease(event)
+            if event.kind in IGNORED_KINDS:
+                continue
+            is_heartbeat, is_effect, is_progress = False, True, True
+            self.created += [event.obj] if event.verb == "created" else []
+            self._existed.add(object_name(event.obj))
+            if event.verb == "deleted" and is_deleting(event.before):
+                is_effect = False
+                if event.before.metadata.finalizers:
+                    description = "the last finalizer is removed"
+            elif event.verb == "updated":
+                changes = changed_fields(event.before, event.obj)
+                is_progress = not is_bookkeeping(changes)
+                is_effect = not is_bookkeeping(
+                    [c for c in changes if c[0] != "metadata.finalizers"]
+                )
+                description = describe_changes(event.kind, changes)
+                is_status = all(
+                    p.startswith("status.") and not is_kopf_state(p) for p, *_ in changes
+                )
+                if is_status:
+                    last, self._updated[event.uid] = self._updated.get(event.uid, now), now
+                    is_heartbeat = now - last >= MIN_HEARTBEAT_INTERVAL_S
+                    is_progress = self._is_new_status(event.obj)
+                elif event.uid not in self.made and not event.obj.metadata.generate_name:
+                    self.changed.add(object_name(event.obj))
+            if is_progress:
+                self.failures.note_change()
+            if is_effect and (self._operations or self._starts_with_resource):
+                self.last_effect = now
+            if not is_heartbeat:
+                self.writes.append(now)
+        return description
+
+    def _record_lease(self, event: ApiEvent) -> None:
+        spec = event.obj.spec
+        if event.verb != "deleted" and spec.holder_identity and spec.lease_duration_seconds:
+            self.leases[event.key] = spec.lease_duration_seconds
+        else:
+            self.leases.pop(event.key, None)
+
+    def _is_new_status(self, obj: Any) -> bool:
+        """Return whether an object has never had this status, apart from times and numbers."""
+        status = lasting_status(encode_object(obj).get("status"), self.session.now)
+        key = obj.metadata.uid + "".join(each for each in json_text(status) if not each.isdigit())
+        is_new = key not in self._statuses
+        self._statuses.add(key)
+        return is_new
+
+    def _rows(self) -> dict[str, Kind]:
+        definitions = self.session.definitions()
+        if self._known is None or self._known[0] != definitions:
+            self._known = definitions, {row.plural: row for row in served_kinds(definitions)}
+        return self._known[1]
+
+    def _note(
+        self,
+        request: IncomingRequest,
+        answer: ServerResponse | WatchStream,
+        fault: InjectedFault | None,
+        changes: str,
+    ) -> None:
+        body = request.body.decode("utf-8", "replace")
+        code = answer.code if isinstance(answer, ServerResponse) else "watch"
+        self.log.append(f"{self.clock():.3f} {request.method} {request.target} {body} -> {code}")
+        description = describe_write(request, code, self._rows()) if isinstance(code, int) else None
+        if description is not None and (fault or not description.startswith(_ROUTINE_WRITES)):
+            self.tell(f"the operator {description}{f': {changes}' if changes else ''}")
+        if fault is not None:
+            self.tell(
+                f"  ! {fault.sentence() if description is None else f'this request {fault.said}'}"
+            )
+
+    def _is_recent(self, when: float) -> bool:
+        return when > (self.clock() if self._ended is None else self._ended) - self.quiet_period
+
+    @property
+    def recent_writes(self) -> int:
+        """The number of writes in the last quiet period; 0 if the operator has converged."""
+        return sum(map(self._is_recent, self.writes))
+
+    @property
+    def is_blocked(self) -> bool:
+        """Whether the operator was still trying to reach something else when the run ended."""
+        return any(map(self._is_recent, self.refused.values()))
+
+    def _stored_names(self) -> set[str]:
+        return {object_name(kv.value) for kv in self.session.plane.store.keys.values()}
+
+    @property
+    def never_found(self) -> tuple[str, ...]:
+        """The objects for which the operator got HTTP 404, and that did not exist at any time."""
+        existed = self._existed | self._stored_names()
+        return tuple(name for name in self._not_found if name not in existed)
+
+    @property
+    def awaited(self) -> tuple[str, ...]:
+        """Those of ``never_found`` that the operator was retrying, to no effect, at the end."""
+        failures = self.failures
+        stuck = [each for each in failures.rejections.values() if failures.is_stuck_on(each)]
+        if names := [
+            name
+            for name in self.never_found
+            if any(self._needs[name] == each.target for each in stuck)
+        ]:
+            return tuple(names)
+        if not self.recent_writes or (
+            self.last_effect is not None and self._is_recent(self.last_effect)
+        ):
+            return ()
+        return tuple(name for name in self.never_found if self._is_recent(self._not_found[name]))
+
+    @property
+    def has_rejections(self) -> bool:
+        """Whether a user operation or a write was rejected, which explains an idle operator."""
+        rejections = self.failures.rejections.values()
+        return bool(self.rejected) or any(each.is_permanent for each in rejections)
+
+    @property
+    def children(self) -> list[Any]:
+        """The existing objects that the operator has created since there is a resource."""
+        plane, created = self.session.plane, self.created[self._made_at_start :]
+        stored = (plane.stored_object(each.kind, key_of(each)) for each in created)
+        return list({key_of(o) + o.kind: o for o in stored if o is not None}.values())
+
+    @property
+    def undone_deletions(self) -> set[str]:
+        """The requests with which the operator deleted an object that exists again."""
+        stored = self._stored_names()
+        return {shape for shape, name in self._deleted.items() if name in stored or "/" not in name}

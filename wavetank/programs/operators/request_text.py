@@ -1,0 +1,160 @@
+"""Describes an operator's write requests for the report of a run."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from wavetank.core.support.differences import differences
+from wavetank.model.api.json_text import json_object, json_text
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.rows import Kind
+from wavetank.programs.serve.handler import IncomingRequest
+
+VERBS: Mapping[str, str] = {
+    "POST": "creates",
+    "PUT": "updates",
+    "PATCH": "patches",
+    "DELETE": "deletes",
+}
+
+MAX_CHANGES = 4
+"""Maximum number of changed fields that are listed for one write."""
+MAX_VALUE_LENGTH = 60
+MAX_ERROR_LENGTH = 400
+MAX_NAMES = 4
+
+KOPF_STATE = "kopf's handler state"
+"""The description of a write that changes nothing else."""
+
+_SERVER_FIELDS = ("metadata.resourceVersion", "metadata.generation", "metadata.managedFields")
+
+
+def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]) -> str | None:
+    """Describe a write and its error code, if any: ``creates Pod default/web``. None for a read.
+
+    ``rows`` maps plural resource names to kinds.
+    """
+    verb = VERBS.get(request.method)
+    _, namespace, parts = _split_path(request)
+    if verb is None or not parts or parts[0] not in rows:
+        return None
+    row = rows[parts[0]]
+    name = parts[1] if len(parts) > 1 else _name_from_body(request)
+    subresource = f"the {parts[2]} of " if len(parts) > 2 else ""
+    failure = "" if code < 400 else f" and gets HTTP {code}"
+    return f"{verb} {subresource}{row.kind} {namespace}{name}".rstrip() + failure
+
+
+def describe_missing(request: IncomingRequest, rows: Mapping[str, Kind]) -> str | None:
+    """Name what a request that got HTTP 404 needs: an object, its Namespace, or a definition."""
+    group, namespace, parts = _split_path(request)
+    if not parts:
+        return None
+    row = rows.get(parts[0])
+    if group and (row is None or not row.api_version.startswith(f"{group}/")):
+        return f"CustomResourceDefinition {parts[0]}.{group}"
+    if row is not None and len(parts) > 1:
+        return f"{row.kind} {namespace}{parts[1]}"
+    return f"Namespace {namespace[:-1]}" if row is not None and namespace else None
+
+
+def describe_no_answer(attempts: Sequence[str]) -> str:
+    """Describe what the operator tried in vain, and the remedy."""
+    return (
+        f"got no answer when it tried to {format_names(attempts)}; HTTP and exec can be mocked, "
+        "with mock_http and mock_exec in a file for --with"
+    )
+
+
+def describe_unanswered(path: str) -> str:
+    """Describe a request that got HTTP 501: ``use the subresource exec of pods/db-0``."""
+    found = re.search(r"/(pods|services|nodes)/([^/]+)/([^/]+)", path)
+    part = f"{found[3]} of {found[1]}/{found[2]}" if found else path.rpartition("/")[2]
+    return f"use the subresource {part}"
+
+
+def describe_target(request: IncomingRequest, rows: Mapping[str, Kind]) -> str:
+    """Name what a request is about, whatever its version: ``status of Pod default/web``."""
+    _, namespace, parts = _split_path(request)
+    kind = rows[parts[0]].kind if parts and parts[0] in rows else "".join(parts[:1])
+    name = parts[1] if len(parts) > 1 else _name_from_body(request)
+    return f"{f'{parts[2]} of ' if len(parts) > 2 else ''}{kind} {namespace}{name}".rstrip("/ ")
+
+
+def describe_error(path: str, code: int, message: object) -> str:
+    """Describe a response: ``HTTP 403: ...``. What might quote a Secret's value is left out."""
+    text = " ".join(str(message or "").split())
+    if not text or ("/secrets" in path and code in (400, 422)):
+        return f"HTTP {code}"
+    return f"HTTP {code}: {text[:MAX_ERROR_LENGTH]}{'...' * (len(text) > MAX_ERROR_LENGTH)}"
+
+
+def format_names(names: Sequence[str], limit: int = MAX_NAMES) -> str:
+    """List the first few names, and count the others."""
+    more = len(names) - limit
+    return ", ".join(names[:limit]) + (f", and {more} more" if more > 0 else "")
+
+
+def _split_path(request: IncomingRequest) -> tuple[str, str, list[str]]:
+    """Return the API group, ``NAMESPACE/`` or "", and the parts from the resource name on."""
+    parts = request.target.partition("?")[0].strip("/").split("/")
+    group, parts = ("", parts[2:]) if parts[0] == "api" else ("".join(parts[1:2]), parts[3:])
+    if parts[:1] == ["namespaces"] and len(parts) > 2 and parts[2] not in ("status", "finalize"):
+        return group, f"{parts[1]}/", parts[2:]
+    return group, "", parts
+
+
+def _name_from_body(request: IncomingRequest) -> str:
+    data = json_object(request.body.decode("utf-8", "replace")) or {}
+    meta = data.get("metadata")
+    if not isinstance(meta, Mapping):
+        return ""
+    stem = meta.get("generateName")
+    return str(meta.get("name") or (f"{stem}*" if stem else ""))
+
+
+def changed_fields(before: Any, after: Any) -> list[tuple[str, Any, Any]]:
+    """Return the path, the old value and the new value of each field that an update changed."""
+    changes = differences("", encode_object(before), encode_object(after))
+    return [each for each in changes if not each[0].startswith(_SERVER_FIELDS)]
+
+
+def is_kopf_state(path: str) -> bool:
+    """Return whether kopf keeps the progress of its handlers in this field."""
+    is_annotation = path.startswith("metadata.annotations.")
+    return path.startswith(("status.kopf.", "status.diffBase")) or (
+        is_annotation and "kopf" in path
+    )
+
+
+def is_bookkeeping(changes: list[tuple[str, Any, Any]]) -> bool:
+    """Return whether an update changes only kopf's handler state and kopf's finalizer."""
+    return all(
+        is_kopf_state(path)
+        or (
+            path == "metadata.finalizers"
+            and all("kopf" in f for f in {*(old or ())} ^ {*(new or ())})
+        )
+        for path, old, new in changes
+    )
+
+
+def describe_changes(kind: str, changes: list[tuple[str, Any, Any]]) -> str:
+    """Describe changed fields: ``status.phase = "Running"``. A Secret's values are left out."""
+    clauses = []
+    for path, _, new in changes:
+        if is_kopf_state(path):
+            continue
+        if new is None:
+            clauses.append(f"{path} removed")
+        elif kind == "Secret" and not path.startswith("metadata.labels"):
+            clauses.append(f"{path} changed")
+        else:
+            text = json_text(new)
+            cut = f"{text[:MAX_VALUE_LENGTH]}..." if len(text) > MAX_VALUE_LENGTH else text
+            clauses.append(f"{path} = {cut}")
+    if len(clauses) > MAX_CHANGES:
+        clauses[MAX_CHANGES:] = [f"and {len(clauses) - MAX_CHANGES} more"]
+    return ", ".join(clauses) or (KOPF_STATE if changes else "no change")

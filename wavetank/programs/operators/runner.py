@@ -1,0 +1,216 @@
+"""Runs a Python operator on simulated time until it has converged.
+
+Each start, also after a crash or an exit, is a new process (see ``sandbox``). This module is the
+simulator's side of the exchange with that process.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from itertools import count
+from math import inf
+from pathlib import Path
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.support.errors import BadInput
+from wavetank.programs.operators.fork_server import ForkServer
+from wavetank.programs.operators.interface import OperatorRun as OperatorRun
+from wavetank.programs.operators.interface import OperatorRunner
+from wavetank.programs.operators.lifecycle import UPGRADE
+from wavetank.programs.operators.mock_calls import addressed
+from wavetank.programs.operators.program import OperatorProgram
+from wavetank.programs.operators.python_pod import pod_settings
+from wavetank.programs.operators.simulation import OperatorSimulation
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.serve.fault_schedule import FaultSchedule
+from wavetank.programs.serve.handler import IncomingRequest
+from wavetank.programs.serve.wire import BadRequestError
+
+RESTART_DELAY_S = 10.0
+"""Seconds before an operator that exited on its own is restarted."""
+
+MAX_WARNINGS = 200
+"""Maximum number of operator warnings that are kept."""
+
+
+@lru_cache(maxsize=2)
+def _fork_server(program: OperatorProgram, _directory: Path, _owner: int) -> ForkServer:
+    """Return the fork server of an operator. Its name may be relative to the working directory."""
+    return ForkServer(program)
+
+
+@frozen
+class PythonRunner:
+    """The :class:`OperatorRunner` for a Python operator, which runs on simulated time.
+
+    ``patience`` is the number of extra seconds that a run continues after the faults stop.
+    ``old_program`` runs before an upgrade.
+    """
+
+    program: OperatorProgram
+    patience: float = 0
+    old_program: OperatorProgram | None = None
+
+    @property
+    def name(self) -> str:
+        """The operator's file or module."""
+        return self.program.name
+
+    def run(
+        self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+    ) -> OperatorRun:
+        """Run the operator to the end."""
+        return run_operator(self.program, config, errands, fate, self.patience, self.old_program)
+
+
+def runner_of(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
+    """Return the runner of a Python operator, or the given runner."""
+    return PythonRunner(program) if isinstance(program, OperatorProgram) else program
+
+
+def run_operator(
+    program: OperatorProgram,
+    config: Any,
+    errands: Sequence[UserOperation],
+    fate: FaultSchedule,
+    patience: float = 0,
+    old_program: OperatorProgram | None = None,
+) -> OperatorRun:
+    """Run the operator to the end. Raises ``BadInput`` if ``program`` is not an operator."""
+    server = _fork_server(program, Path.cwd(), os.getpid())
+    first = server
+    if old_program is not None and UPGRADE in errands:
+        first = _fork_server(old_program, Path.cwd(), os.getpid())
+    try:
+        tank = OperatorSimulation(config, errands, fate, patience)
+        tank.failures.read_log = first.output_from
+        supervisor = _Supervisor(first, tank)
+        supervisor.run(server)
+    except BaseException:
+        server.close()  # an operator process may still be using the channel
+        first.close()
+        _fork_server.cache_clear()
+        raise
+    return OperatorRun(
+        tank,
+        tuple(errands),
+        tuple(fate.struck),
+        tuple(tank.log),
+        tuple(supervisor.warnings),
+        tuple(supervisor.exit_reasons),
+        server.take_output(),
+        entry_point=supervisor.entry_point,
+    )
+
+
+class _Supervisor:
+    """Starts the operator's processes in one run, and connects them to the cluster."""
+
+    def __init__(self, server: ForkServer, tank: OperatorSimulation) -> None:
+        self._server, self._tank = server, tank
+        self.warnings: list[str] = []
+        self.exit_reasons: list[str] = []
+        self.entry_point = ""
+        self._connections: dict[int, ServerConnection] = {}
+        self._deliveries: list[tuple[int, bytes | None]] = []
+
+    def run(self, upgraded: ForkServer) -> None:
+        tank = self._tank
+        tank.begin()
+        for life in count(1):
+            if self._server is not upgraded and not tank.is_old:
+                tank.failures.switch_log(upgraded.output_from)
+                self._server.take_output()
+                self._server = upgraded
+            self._deliveries.clear()
+            tank.is_up = True
+            pod = pod_settings(self._server.program, tank.config, tank.session.plane)
+            self._server.fork(tank.agenda.now, f"{tank.fate.seed} {life}", pod)
+            while (message := self._server.receive())[0] == "wait":
+                self._take_turn(*message[1:])
+            if tank.is_up and not tank.is_over:
+                is_busy = message[1] == -signal.SIGXCPU
+                self._exit("it is stuck in a busy loop" if is_busy else f"exit code {message[1]}")
+            while self._connections:
+                self._connections.popitem()[1].is_closed = True
+            restart_at = tank.agenda.now + tank.down
+            while tank.agenda.now < restart_at and not tank.is_over:
+                tank.agenda.go_on(restart_at)
+            if tank.is_over:
+                return
+
+    def _take_turn(self, now: float, deadline: float, reports: list[tuple[Any, ...]]) -> None:
+        """Handle what the operator did, then run the cluster until the operator has work."""
+        tank, agenda = self._tank, self._tank.agenda
+        if now > agenda.now:
+            agenda.go_on(now)
+        for report in reports:
+            self._handle(report)
+        while tank.is_up and not tank.is_over:
+            if agenda.next_due > agenda.now and (self._deliveries or agenda.now >= deadline):
+                deliveries, self._deliveries = self._deliveries, []
+                self._server.channel.send(agenda.now, agenda.next_due, deliveries)
+                return
+            agenda.go_on(None if deadline == inf else deadline)
+        self._server.channel.send()
+
+    def _handle(self, report: Any) -> None:
+        match report:
+            case "data", number, data:
+                self._receive(number, data)
+            case "close", number if number in self._connections:
+                self._connections.pop(number).is_closed = True
+            case "log", message, is_error, raised:
+                message, raised = self._tank.conceal([message, raised])
+                if len(self.warnings) < MAX_WARNINGS:
+                    self.warnings.append(f"{message} {raised}".rstrip())
+                if raised or is_error:
+                    self._tank.failures.note_error(f"{message} {raised}")
+                if raised:
+                    self._tank.note_error(raised)
+                elif is_error:
+                    self._tank.tell(f"the operator logs an error: {message}")
+            case "connect", number, host, port:
+                origin = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+                self._open(number, lambda talk, sent: self._tank.ask(talk, addressed(sent, origin)))
+                if not self._tank.mocks.accepts(host, port):
+                    self._connections[number].end()
+            case "entry", entry_point:
+                self.entry_point = entry_point
+            case "refused", attempt:
+                self._tank.note_refusal(attempt)
+            case "imported", batches:
+                self._server.libraries += batches
+            case "invalid", reason if not self._tank.fate.struck:
+                raise BadInput(reason)
+            case "invalid" | "exit", reason:
+                self._exit(reason)
+
+    def _open(self, number: int, ask: Callable[[ServerConnection, IncomingRequest], None]) -> None:
+        self._connections[number] = ServerConnection(
+            ask,
+            lambda content: self._deliveries.append((number, content)),
+            lambda: self._deliveries.append((number, None)),
+        )
+
+    def _receive(self, number: int, data: bytes) -> None:
+        if number not in self._connections:
+            self._open(number, self._tank.ask)
+        if self._connections[number].is_closed:
+            return
+        try:
+            self._connections[number].receive(data)
+        except BadRequestError as error:
+            self._connections[number].answer(error.answer)
+
+    def _exit(self, reason: str) -> None:
+        reason = self._tank.conceal(reason)
+        self.exit_reasons.append(reason)
+        self._tank.tell(f"the operator exits: {reason}")
+        self._tank.kill(RESTART_DELAY_S)

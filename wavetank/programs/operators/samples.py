@@ -1,0 +1,53 @@
+"""Reads an operator's bundle, chart or kustomization, and ``samples`` as its author means it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.input_files import MAX_FILE_BYTES, read_text
+from wavetank.manifests.located_yaml import parse_documents
+from wavetank.manifests.read import Manifests, read_manifests
+from wavetank.manifests.repository.one_cluster import is_buildable, render_folders
+
+_EMPTY_SPEC = re.compile(
+    r"^spec:(?=[ \t\r]*(?:#.*)?(?:\n[ \t\r]*(?:#.*)?)*(?:\Z|\n---|\n\w))", re.M
+)
+"""A ``spec`` with only comments, as scaffolded. It is null, which a required field must not be."""
+
+
+def read_with_samples(paths: Sequence[str], tell: Callable[[str], None]) -> Manifests:
+    """Read manifests, and ``tell`` what is not read as it is written. Raises ``BadInput``."""
+
+    def edit(name: str, text: str) -> str:
+        if name not in paths and _is_unlisted(Path(name)):
+            tell(f"{name}: skipped, because kustomization.yaml does not list it")
+            return ""
+        text, count = _EMPTY_SPEC.subn("spec: {}", text)
+        if count:
+            tell(f"{name}: the empty spec is read as {{}}")
+        return text
+
+    folders = [each for each in paths if Path(each).name != "samples" and is_buildable(Path(each))]
+    try:
+        rendered = render_folders(folders) if folders else []
+    except BadInput as error:
+        tell(f"the files are read without rendering: {error}")
+        folders, rendered = [], []
+    files = [each for each in paths if each not in folders]
+    return read_manifests(files, edit=edit, rendered=rendered)
+
+
+def _is_unlisted(file: Path) -> bool:
+    """Return whether the kustomization of a ``samples`` folder lists files, but not this one."""
+    index = file.with_name("kustomization.yaml")
+    if file.parent.name == "samples" and file != index and index.is_file():
+        with suppress(BadInput):  # it is reported when it is read with the manifests
+            for _, document in parse_documents(read_text(index, MAX_FILE_BYTES), str(index)):
+                data = document.plain()
+                if isinstance(data, dict) and isinstance(listed := data.get("resources"), list):
+                    return bool(listed) and Path(file.name) not in map(Path, map(str, listed))
+    return False

@@ -1,0 +1,57 @@
+"""Replaces the clocks and the sources of randomness in the operator's process."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import random
+import sys
+import time
+from collections.abc import Callable, Iterable
+from importlib import import_module
+from typing import Any
+
+from wavetank.programs.operators.sandbox.libraries import is_importing_library
+from wavetank.programs.operators.sandbox.scheduler import Scheduler
+
+
+def install_clocks(scheduler: Scheduler, begins: float) -> None:
+    """Make the clocks and ``time.sleep`` follow simulated time, which starts at ``begins``."""
+    modules: dict[str, Any] = sys.modules
+    modules["pytest"] = None  # time-machine would import it
+    clock = import_module("time_machine").travel(begins, tick=False).start()
+    del modules["pytest"]
+    scheduler.on_time = lambda now: clock.move_to(begins + now)
+
+    def sleep(seconds: float) -> None:
+        scheduler.wait(lambda: False, seconds)
+
+    vars(time).update(
+        sleep=sleep, monotonic=lambda: scheduler.now, monotonic_ns=lambda: int(scheduler.now * 1e9)
+    )
+
+
+def install_randomness() -> Callable[[str], None]:
+    """Make all random numbers follow a seed. Return the function that sets the seed."""
+    entropy, for_imports = random.Random(0), random.Random(0)
+    real_seed, real_as_completed = random.Random.seed, asyncio.as_completed
+
+    def urandom(size: int) -> bytes:
+        # Whether a library is imported before or after the fork must not affect the operator.
+        return (for_imports if is_importing_library() else entropy).randbytes(size)
+
+    def seed(self: random.Random, a: Any = None, version: int = 2) -> None:
+        real_seed(self, urandom(16) if a is None else a, version)
+
+    def as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
+        """The original starts tasks in the order of their memory addresses."""
+        return real_as_completed([asyncio.ensure_future(each) for each in fs], timeout=timeout)
+
+    def reseed(text: str) -> None:
+        random.seed(text)
+        entropy.seed(f"{text} uids")
+
+    vars(os)["urandom"] = vars(random)["_urandom"] = urandom
+    vars(asyncio)["as_completed"] = as_completed
+    random.Random.seed = seed  # type: ignore[method-assign]
+    return reseed

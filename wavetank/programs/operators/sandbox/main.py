@@ -1,0 +1,137 @@
+"""The fork server, and the entry point of each operator process that it forks."""
+
+from __future__ import annotations
+
+import faulthandler
+import gc
+import logging
+import os
+import random
+import signal
+import sys
+import threading
+from collections.abc import Callable
+from functools import partial
+from typing import Any, NoReturn
+
+from wavetank.programs.operators.sandbox.channel import Channel
+from wavetank.programs.operators.sandbox.determinism import install_clocks, install_randomness
+from wavetank.programs.operators.sandbox.event_loop import install_event_loop
+from wavetank.programs.operators.sandbox.in_cluster import install_in_cluster_configuration
+from wavetank.programs.operators.sandbox.libraries import LibraryTracker, preload
+from wavetank.programs.operators.sandbox.loading import (
+    InvalidOperatorError,
+    load_operator,
+    own_location,
+)
+from wavetank.programs.operators.sandbox.network import install_network
+from wavetank.programs.operators.sandbox.polling import install_polling
+from wavetank.programs.operators.sandbox.scheduler import Scheduler
+from wavetank.programs.operators.sandbox.threads import install_threads
+from wavetank.programs.operators.sandbox.tls import install_tls
+
+MAX_MESSAGE_LENGTH = 160
+
+
+def serve(reading: int, writing: int) -> None:
+    """Prepare this process, then fork an operator for each request until the channel closes."""
+    channel = Channel(reading, writing)
+    name, path, begins, namespace_file = channel.receive()
+    scheduler = Scheduler(channel)
+    install_threads(scheduler)
+    install_clocks(scheduler, begins)
+    reseed = install_randomness()
+    install_network(scheduler)
+    install_tls(scheduler)
+    install_polling(scheduler)
+    install_event_loop(scheduler)
+    install_in_cluster_configuration(namespace_file)
+    faulthandler.register(signal.SIGUSR2)  # shows where a blocked operator is
+    _hide_own_imports()
+    while True:
+        try:
+            now, seed, libraries, scheduler.has_mocks, variables, watched = channel.receive()
+        except EOFError:
+            os._exit(0)
+        preload(libraries)
+        gc.freeze()
+        if (child := os.fork()) == 0:
+            scheduler.start(now)
+            reseed(seed)
+            os.environ.update(variables)
+            _live(
+                scheduler,
+                partial(load_operator, name, path, partial(scheduler.report, "entry"), watched),
+                seed,
+            )
+        channel.send("ended", os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+
+
+def _hide_own_imports() -> None:
+    """Remove the traces of wavetank, since some operators behave differently under test."""
+    sys.meta_path[:] = [
+        each for each in sys.meta_path if not type(each).__module__.startswith("wavetank.compat")
+    ]
+    for name in list(sys.modules):
+        if name.partition(".")[0] in ("wavetank", "unittest"):
+            del sys.modules[name]
+
+
+def _live(scheduler: Scheduler, load: Callable[[], Callable[[], object]], seed: str) -> NoReturn:
+    """Run the operator in this process until it exits or is killed."""
+    tracker = LibraryTracker()
+
+    def report_libraries() -> None:
+        if batches := tracker.new_imports():
+            scheduler.report("imported", batches)
+
+    scheduler.before_sync = report_libraries
+    _capture_logs(scheduler)
+    try:
+        run = load()
+        random.seed(f"{seed} loaded")
+        run()
+        for thread in threading.enumerate():
+            is_pooled = thread.name.startswith(("ThreadPoolExecutor", "asyncio_"))
+            if not (thread.daemon or is_pooled or thread is threading.current_thread()):
+                thread.join()
+    except InvalidOperatorError as error:
+        scheduler.exit(str(error), is_invalid=True)
+    except BaseException as error:
+        scheduler.exit(_describe(error))
+    scheduler.exit("its main function returned")
+
+
+def _capture_logs(scheduler: Scheduler) -> None:
+    """Send warnings, errors and exceptions to the simulator instead of the terminal."""
+
+    def call_handlers(logger: logging.Logger, record: logging.LogRecord) -> None:
+        if record.levelno >= logging.WARNING:
+            try:
+                message = _shorten(record.getMessage())
+            except (TypeError, ValueError):
+                message = _shorten(str(record.msg))
+            error = record.exc_info[1] if record.exc_info else None
+            raised = "" if error is None else _describe(error)
+            scheduler.report("log", message, record.levelno >= logging.ERROR, raised)
+        real_call_handlers(logger, record)
+
+    def excepthook(arguments: Any) -> None:
+        if not isinstance(arguments.exc_value, SystemExit):
+            scheduler.report("log", "a thread failed", True, _describe(arguments.exc_value))
+
+    real_call_handlers = logging.Logger.callHandlers
+    logging.Logger.callHandlers = call_handlers  # type: ignore[method-assign,assignment]
+    logging.getLogger().addHandler(logging.NullHandler())
+    threading.excepthook = excepthook
+    logging.captureWarnings(True)
+
+
+def _describe(error: BaseException) -> str:
+    location = own_location(error)
+    return f"{type(error).__name__}: {_shorten(str(error))}{f' ({location})' if location else ''}"
+
+
+def _shorten(text: str) -> str:
+    line = " ".join(text.partition("HTTP response headers")[0].split())
+    return f"{line[:MAX_MESSAGE_LENGTH]}..." if len(line) > MAX_MESSAGE_LENGTH else line

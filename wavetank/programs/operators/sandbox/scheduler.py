@@ -1,0 +1,192 @@
+"""Runs the threads of the operator's process one at a time, on simulated time.
+
+A thread runs until it waits. The longest-waiting thread that can continue runs next. Only when none
+can does the simulator get its turn, so time stands still while any thread works.
+"""
+
+from __future__ import annotations
+
+import os
+import resource
+import time
+from _thread import allocate_lock
+from collections.abc import Callable
+from itertools import count
+from math import inf
+from typing import Any, NoReturn
+
+from wavetank.programs.operators.sandbox.channel import Channel
+
+MAX_BUSY_ITERATIONS = 200_000
+"""Maximum number of waits without time advancing. More than this counts as a busy loop."""
+
+MAX_BUSY_CPU_S = 120
+"""CPU seconds that the operator may compute without waiting. SIGXCPU then ends it."""
+
+REFUSAL_INTERVAL_S = 10
+"""Minimum time between two reports of the same blocked attempt."""
+
+
+def _renew_cpu_limit() -> None:
+    hard = resource.getrlimit(resource.RLIMIT_CPU)[1]
+    soft = int(time.process_time()) + MAX_BUSY_CPU_S
+    is_allowed = hard == resource.RLIM_INFINITY or soft < hard
+    resource.setrlimit(resource.RLIMIT_CPU, (soft if is_allowed else hard, hard))
+
+
+class NotStartedError(BaseException):
+    """A library tried to wait, connect or start a thread while the fork server imported it."""
+
+
+class Waiter:
+    """A thread that can continue once ``is_ready()`` or at ``deadline``. It sleeps on ``gate``."""
+
+    def __init__(self, is_ready: Callable[[], object], deadline: float = inf) -> None:
+        self.is_ready, self.deadline, self.gate = is_ready, deadline, allocate_lock()
+        self.gate.acquire()
+
+
+class Connection:
+    """The operator's end of a connection to the simulated API server.
+
+    ``received`` holds unread bytes, and ``on_change`` is called when it or ``has_ended`` changes.
+    """
+
+    def __init__(self, scheduler: Scheduler, number: int) -> None:
+        self._scheduler, self._number = scheduler, number
+        self.received = bytearray()
+        self.has_ended = False
+        self.on_change: Callable[[], object] = lambda: None
+
+    def send(self, data: bytes) -> None:
+        """Send bytes to the API server."""
+        self._scheduler.report("data", self._number, data)
+
+    def close(self) -> None:
+        """Close the connection."""
+        if self._scheduler.connections.pop(self._number, None) is not None:
+            self._scheduler.report("close", self._number)
+
+
+class Scheduler:
+    """The clock, the waiting threads and the connections of the operator's process.
+
+    - ``now``: seconds since the start of the run.
+    - ``on_time``: called with the new time whenever the clock advances.
+    - ``before_sync``: called before each message to the simulator.
+    - ``has_mocks``: whether the simulator, which knows the mocks, decides on other addresses.
+    """
+
+    def __init__(self, channel: Channel) -> None:
+        self.now = 0.0
+        self.has_mocks = False
+        self.on_time: Callable[[float], None] = lambda now: None
+        self.before_sync: Callable[[], None] = lambda: None
+        self.connections: dict[int, Connection] = {}
+        self._channel, self.is_started = channel, False
+        self._waiters: list[Waiter] = []
+        self._reports: list[tuple[Any, ...]] = []
+        self._refused: dict[str, float] = {}
+        self._numbers = count(1)
+        self._idle_until = 0.0  # the simulator has nothing to do before this time
+        self._turns = 0
+
+    def start(self, now: float) -> None:
+        """Prepare this process to run the operator."""
+        self.is_started = True
+        self._reports.clear()
+        self._refused.clear()
+        self._advance(now)
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        _renew_cpu_limit()
+
+    def require_started(self) -> None:
+        """Raise :class:`NotStartedError` in the fork server."""
+        if not self.is_started:
+            raise NotStartedError
+
+    # -- Threads ----------------------------------------------------------------------------------
+
+    def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
+        """Let others run until ``is_ready()`` or the timeout. Return whether it is ready."""
+        self.require_started()
+        waiter = self.enqueue(Waiter(is_ready, inf if timeout is None else self.now + timeout))
+        self.hand_over()
+        waiter.gate.acquire()
+        return bool(is_ready())
+
+    def enqueue(self, waiter: Waiter) -> Waiter:
+        """Add a thread to those that wait for their turn."""
+        self._waiters.append(waiter)
+        return waiter
+
+    def hand_over(self) -> None:
+        """Wake the next thread. The calling thread must then wait at its gate, or end."""
+        self._turns += 1
+        if self._turns > MAX_BUSY_ITERATIONS:
+            self.exit("it is stuck in a busy loop")
+        while True:
+            for waiter in self._waiters:
+                if waiter.deadline <= self.now or waiter.is_ready():
+                    self._waiters.remove(waiter)
+                    waiter.gate.release()
+                    return
+            deadline = min((each.deadline for each in self._waiters), default=inf)
+            if deadline < self._idle_until and not self._reports:
+                self._advance(deadline)
+            else:
+                self._sync(deadline)
+
+    def _advance(self, now: float) -> None:
+        if now > self.now:
+            self.now, self._turns = now, 0
+            self.on_time(now)
+
+    # -- The simulator ----------------------------------------------------------------------------
+
+    def connect(self, mock: tuple[str, int] | None = None) -> Connection:
+        """Open a connection to the API server, or to the address of a ``mock``."""
+        self.require_started()
+        number = next(self._numbers)
+        self.connections[number] = Connection(self, number)
+        if mock is not None:
+            self.report("connect", number, *mock)
+        return self.connections[number]
+
+    def report(self, *event: Any) -> None:
+        """Queue an event for the simulator's next turn."""
+        self._reports.append(event)
+
+    def report_refusal(self, attempt: str) -> None:
+        """Report that something was blocked, such as ``connect to db:5432``."""
+        if self.now - self._refused.get(attempt, -inf) >= REFUSAL_INTERVAL_S:
+            self._refused[attempt] = self.now
+            self.report("refused", attempt)
+
+    def exit(self, reason: str, *, is_invalid: bool = False) -> NoReturn:
+        """End the process. ``is_invalid`` means that the operator could not be loaded."""
+        self.report("invalid" if is_invalid else "exit", reason)
+        self._sync(self.now)
+        os._exit(0)
+
+    def _sync(self, deadline: float) -> None:
+        """Let the simulator run until it has something to deliver, at most until ``deadline``."""
+        self.before_sync()
+        reports, self._reports = self._reports, []
+        try:
+            self._channel.send("wait", self.now, deadline, reports)
+            reply = self._channel.receive()
+        except (EOFError, OSError):
+            os._exit(0)
+        if not reply:  # killed: no cleanup code runs, as with SIGKILL
+            os._exit(0)
+        _renew_cpu_limit()
+        now, self._idle_until, deliveries = reply
+        self._advance(now)
+        for number, data in deliveries:
+            if (connection := self.connections.get(number)) is not None:
+                if data is None:
+                    self.connections.pop(number).has_ended = True
+                else:
+                    connection.received += data
+                connection.on_change()

@@ -1,0 +1,41 @@
+"""Leaves TLS out of the connections to mocks, which are in memory and carry plain HTTP."""
+
+from __future__ import annotations
+
+import ssl
+from typing import Any
+
+from wavetank.programs.operators.sandbox.scheduler import Scheduler
+
+
+class _Unencrypted:
+    """An ``SSLObject`` that copies bytes, for clients that do their own I/O, such as anyio."""
+
+    def __init__(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO) -> None:
+        self._incoming, self.write = incoming, outgoing.write
+
+    def read(self, size: int = 1024) -> bytes:
+        if not self._incoming.pending and not self._incoming.eof:
+            raise ssl.SSLWantReadError
+        return self._incoming.read(size)
+
+    def __getattr__(self, name: str) -> Any:
+        """The handshake and the shutdown do nothing, and have no results to ask for."""
+        return lambda *_, **__: None
+
+
+def install_tls(scheduler: Scheduler) -> None:
+    """Patch this process. Nothing changes in a run without mocks."""
+    context: Any = ssl.SSLContext
+    real_socket, real_bio = context.wrap_socket, context.wrap_bio
+
+    def wrap_socket(self: Any, sock: Any, *args: Any, **options: Any) -> Any:
+        is_simulated = scheduler.has_mocks and getattr(sock, "connection", None) is not None
+        return sock if is_simulated else real_socket(self, sock, *args, **options)
+
+    def wrap_bio(self: Any, incoming: Any, outgoing: Any, *args: Any, **options: Any) -> Any:
+        if scheduler.has_mocks:
+            return _Unencrypted(incoming, outgoing)
+        return real_bio(self, incoming, outgoing, *args, **options)
+
+    context.wrap_socket, context.wrap_bio = wrap_socket, wrap_bio

@@ -1,0 +1,367 @@
+"""Runs the cluster around an operator on simulated time.
+
+This module decides only order and timing, using a :class:`TimerQueue`: when requests are handled,
+watch events delivered, controllers run and user operations sent.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from functools import partial
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.assembled.served import BEGINS
+from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.programs.operators.cluster import (
+    BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX,
+)
+from wavetank.programs.operators.cluster import OperatorCluster
+from wavetank.programs.operators.exec_streams import open_stream
+from wavetank.programs.operators.lifecycle import UPGRADE
+from wavetank.programs.operators.records import MIN_HEARTBEAT_INTERVAL_S
+from wavetank.programs.operators.timer_queue import TimerQueue
+from wavetank.programs.operators.transport import ServerConnection
+from wavetank.programs.operators.upgrades import describe_restarts
+from wavetank.programs.operators.user_operations import UserOperation
+from wavetank.programs.operators.volume_expansion import expand_volume, grown_claims
+from wavetank.programs.serve.fault_schedule import CONTROLLERS, WATCH, FaultSchedule
+from wavetank.programs.serve.fault_schedule import USER as USERS
+from wavetank.programs.serve.faults import absent_components, crash_component
+from wavetank.programs.serve.handler import IncomingRequest, WatchStream, encode_watch_events
+
+if TYPE_CHECKING:
+    pass
+
+NETWORK_LATENCY_S = 0.001
+"""One-way network latency, in seconds."""
+CONTROLLER_DELAY_S = 0.02
+"""Seconds from a write until the controllers reconcile."""
+OPERATION_INTERVAL_S = 75.0
+"""Seconds between user operations; enough for an operator that retries once a minute."""
+IDLE_AFTER_S = 30.0
+"""Seconds without a write after which the cluster counts as idle."""
+IDLE_HEARTBEAT_S = 30.0
+"""Seconds by which work may be delayed in an idle cluster, where only heartbeats are due."""
+RETRY_INTERVAL_S = 5.0
+"""Seconds before a user retries a request that got a 409."""
+MAX_ATTEMPTS = 60
+"""Number of times a user sends one request before the faults stop, and again afterwards."""
+REWIND_AFTER_S = (35.0, 65.0)
+"""Seconds after the last user operation at which the operator meets a cache that has stopped."""
+QUIET_PERIOD_S = 150.0
+"""Seconds without a write after which the operator counts as converged."""
+CONVERGENCE_TIMEOUT_S = 600.0
+"""Seconds that the operator has to converge after the faults stop."""
+
+MAX_EXCHANGES = 10_000
+"""Number of requests and watch deliveries at which a run is cut short."""
+MAX_WRITES = 600
+"""Number of effective writes at which a run is cut short. Only a hot loop makes that many."""
+MAX_BURST = 100
+"""Likewise without faults, for updates of one object with no pause and no creation in between."""
+
+
+class OperatorSimulation(OperatorCluster):
+    """The cluster side of one operator run on simulated time.
+
+    ``patience`` is the number of extra seconds that the run continues after the faults stop.
+
+    - ``is_up``: whether the operator is running.
+    - ``down``: if it is not, the seconds until its restart.
+    - ``is_over``: whether the run has ended.
+    - ``pod_names``: the pods that the replicas of an operator process stand for.
+    - ``needs_tls``: whether their kubeconfig has an HTTPS address.
+    - ``stop``: called when the operator is killed, and when the run ends.
+    """
+
+    def __init__(
+        self,
+        config: Any,
+        errands: Sequence[UserOperation],
+        fate: FaultSchedule,
+        patience: float = 0,
+    ) -> None:
+        self._patience = patience
+        self.agenda, self.errands = TimerQueue(), errands
+        super().__init__(config, fate, lambda: self.agenda.now, QUIET_PERIOD_S)
+        self.is_up = self.is_over = False
+        self.down = 0.0
+        self.stop: Callable[[], None] = lambda: None
+        self._asked: list[tuple[ServerConnection, IncomingRequest]] = []
+        self._stirred = 0.0
+        self._watches: dict[str, tuple[ServerConnection, WatchStream, str]] = {}
+        self._is_told: set[str] = set()
+        self._has_turn = False
+        self._looks = 0
+        self.pod_names: set[str] = set()
+        self.needs_tls = False
+        self.is_old = UPGRADE in errands
+        self._before_upgrade: ControlPlane | None = None
+        self._grown_claims: set[str] = set()
+        self._look_ahead()
+
+    # -- Time -------------------------------------------------------------------------------------
+
+    def _sync(self) -> None:
+        """Advance the model's clocks to the current simulated time."""
+        passed = BEGINS + int(self.agenda.now) - self.session.now
+        if passed > 0:
+            self.session.act(PassTime(passed))
+
+    def _look_ahead(self) -> None:
+        """Schedule the controllers to run when the model's next timer is due."""
+        self._looks += 1
+        generation, waits = self._looks, due_in(self.session.plane)
+        if waits:
+            delay = self.session.now - BEGINS + waits[0] - self.agenda.now
+            idle = self.agenda.now - self._stirred > IDLE_AFTER_S
+            self.agenda.after(
+                max(delay, IDLE_HEARTBEAT_S if idle else 0),
+                lambda: self._turn() if generation == self._looks else None,
+            )
+
+    def _stir(self) -> None:
+        """Schedule the controllers to run after a write, possibly with an injected fault."""
+        self._stirred = self.agenda.now
+        if self._has_turn:
+            return
+        self._has_turn, after = True, CONTROLLER_DELAY_S
+        fault = self.fate.of(CONTROLLERS, "", absent_components(self.session.plane))
+        if fault is not None:
+            self.tell(f"  ! {fault.sentence()}")
+        if fault is not None and fault.what == "late":
+            after = fault.seconds
+        elif fault is not None:
+            crash_component(self.session, fault.what)
+        self.agenda.after(after, self._take_turn)
+
+    def _take_turn(self) -> None:
+        self._has_turn = False
+        self._turn()
+
+    def _turn(self) -> None:
+        if self._has_turn:
+            return  # a delayed run of the controllers is pending and will do this work
+        self._sync()
+        for key in sorted(self._grown_claims):
+            expand_volume(self.session, key)
+        self._grown_claims.clear()
+        self.session.settle()
+        self._spread()
+        self._look_ahead()
+
+    # -- The operator's requests ------------------------------------------------------------------
+
+    def ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        """Queue a request to be handled after the network latency."""
+        if not self.is_up:
+            return
+        if not self._asked:
+            self.agenda.after(NETWORK_LATENCY_S, self._handle_all)
+        self._asked.append((talk, request))
+
+    def _handle_all(self) -> None:
+        """Handle simultaneous requests in sorted order, independent of memory addresses."""
+        pending, self._asked = self._asked, []
+        for talk, request in sorted(pending, key=_request_sort_key):
+            self._handle(talk, request)
+
+    def _handle(self, talk: ServerConnection, request: IncomingRequest) -> None:
+        if talk.is_closed or not self.is_up:
+            return
+        self._sync()
+        answer, fault = self.respond(request)
+        if request.method != "GET":
+            self._grown_claims.update(grown_claims(self.session.seen))
+            self._stir()
+        if len(self.log) > MAX_EXCHANGES or len(self.writes) > MAX_WRITES or self._is_spinning():
+            self.tell(f"the run is cut short after {len(self.log):,} requests and watch events")
+            self.is_cut_short = True
+            self._finish()
+        elif isinstance(answer, WatchStream):
+            self._watches[answer.watch] = talk, answer, request.target.partition("?")[0]
+            talk.begin()
+            self.agenda.after(0, self._spread)
+            if answer.seconds:
+                self.agenda.after(answer.seconds, lambda: self._end(answer.watch, talk))
+        elif answer.code == HTTPStatus.SWITCHING_PROTOCOLS:
+            open_stream(talk, request, answer, self.ask, self.agenda)
+        elif fault is not None and fault.what in ("killed", "elsewhere"):
+            self.kill(fault.seconds if fault.what == "killed" else 1)
+        else:
+            delay = fault.seconds if fault is not None and fault.what == "slow" else 0.0
+            self.agenda.after(NETWORK_LATENCY_S + delay, lambda: talk.answer(answer))
+
+    def _is_spinning(self) -> bool:
+        if len(self.writes) < MAX_BURST or self.fate.struck:
+            return False
+        burst: Counter[str] = Counter()
+        later = self.agenda.now
+        for when, (shape, _) in zip(self.writes[::-1], self.crash_points[::-1], strict=False):
+            if later - when >= MIN_HEARTBEAT_INTERVAL_S or shape.startswith(("POST", "DELETE")):
+                break
+            burst[shape], later = burst[shape] + 1, when
+        return max(burst.values(), default=0) >= MAX_BURST
+
+    # -- Watches ----------------------------------------------------------------------------------
+
+    def _spread(self) -> None:
+        """Schedule the delivery of pending events to every watch."""
+        for name, (talk, _, path) in tuple(self._watches.items()):
+            if talk.is_closed or self.session.is_over(name):
+                self._end(name, talk)
+            elif name not in self._is_told and self.session.has_events(name):
+                self._is_told.add(name)
+                fault = self.fate.of(WATCH, path)
+                if fault is not None:
+                    self.tell(f"  ! {fault.sentence()}")
+                delay = fault.seconds if fault is not None and fault.what == "late" else 0.0
+                fault_type = "" if fault is None else fault.what
+                self.agenda.after(
+                    NETWORK_LATENCY_S + delay, partial(self._deliver, name, talk, fault_type)
+                )
+
+    def _deliver(self, name: str, talk: ServerConnection, fault_type: str) -> None:
+        watch = self._watches.get(name)
+        if watch is None or watch[0] is not talk:
+            return
+        self._is_told.discard(name)
+        self._sync()
+        events = self._take_events(name, twice=fault_type == "doubled")
+        if events:
+            self.log.append(f"{self.agenda.now:.3f} {len(events)} events of {watch[2]}")
+            talk.tell(encode_watch_events(self.session, watch[1], events, True))
+        if fault_type == "dropped" or self.session.is_over(name):
+            self._end(name, talk)
+
+    def _take_events(self, name: str, *, twice: bool) -> Sequence[WatchEvent]:
+        return self.session.deliver(name, twice=twice)
+
+    def _end(self, name: str, talk: ServerConnection) -> None:
+        watch = self._watches.get(name)
+        if watch is not None and watch[0] is talk:
+            del self._watches[name]
+            self._is_told.discard(name)
+            self.session.hang_up(name)
+            talk.finish()
+
+    # -- Operator crashes -------------------------------------------------------------------------
+
+    def kill(self, seconds: float) -> None:
+        """Kill the operator now. It restarts after ``seconds``."""
+        if not self.is_up:
+            return
+        self.is_up, self.down = False, seconds
+        self.log.append(f"{self.agenda.now:.3f} the operator is down for {seconds:g} s")
+        for name, (talk, _, _) in tuple(self._watches.items()):
+            talk.is_closed = True
+            self._end(name, talk)
+        self.stop()
+
+    # -- Users ------------------------------------------------------------------------------------
+
+    def begin(self) -> None:
+        """Start the sequence of user operations."""
+        self._errand(0)
+
+    def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
+        """Send a user's request. After the last one, the operator may meet a stale API server."""
+        if operation == UPGRADE:
+            self._upgrade()
+            return False
+        conflicts = super().perform(operation, is_retry=is_retry)
+        later = self.errands[self.fate.counts[USERS, ""] :]
+        if not conflicts and not any(each.path for each in later):
+            for seconds in REWIND_AFTER_S:
+                self.agenda.after(seconds, self._rewind)
+        return conflicts
+
+    def _upgrade(self) -> None:
+        """Stop the old version. The runner starts the new one in its place."""
+        if self.last_effect is None and not self.fate.struck and self._operations:
+            self.failures.follow_log()
+            error = self.failures.last_error
+            raise BadInput(
+                "--from: the old operator did nothing for any resource, so there is nothing to "
+                f"upgrade{f'; its last error: {error}' if error else ''}"
+            )
+        self.tell(f"a user {UPGRADE.words}")
+        self.is_old, self._before_upgrade = False, self.session.plane
+        self.counts_at_upgrade = self.fate.counts.copy()
+        self.kill(1)
+
+    def _rewind(self) -> None:
+        fault = self.use_frozen_server()
+        if fault is not None and fault.what == "elsewhere":
+            self.kill(1)
+
+    def _errand(self, number: int) -> None:
+        if number == len(self.errands):
+            self.agenda.after(OPERATION_INTERVAL_S, self._calm)
+            return
+        fault = self.fate.of(USERS, "")
+        is_soon = fault is not None and fault.what == "soon"
+        gap = fault.seconds if fault is not None and is_soon else OPERATION_INTERVAL_S
+
+        def carry_out() -> None:
+            if fault is not None and fault.what == "away":
+                self.tell(f"the operator is down for {fault.seconds:g} s")
+                self.kill(fault.seconds)
+            self._insist(number, 1)
+
+        self.agenda.after(gap, carry_out)
+
+    def _insist(self, number: int, attempt: int) -> None:
+        """Send a user's request, retrying while the object to be created is still being deleted.
+
+        If that takes long, the faults stop, so that only the operator can be what blocks it.
+        """
+        errand = self.errands[number]
+        self._sync()
+        must_retry = self.perform(errand, is_retry=attempt > 1)
+        self._stir()
+        if must_retry and attempt < 2 * MAX_ATTEMPTS:
+            if attempt == MAX_ATTEMPTS:
+                self.end_faults()
+            self.agenda.after(RETRY_INTERVAL_S, lambda: self._insist(number, attempt + 1))
+            return
+        if must_retry:
+            waited = attempt * RETRY_INTERVAL_S
+            self.tell(f"the user gives up after {waited:g} s: the old object still exists")
+        self._errand(number + 1)
+
+    # -- End of the run ---------------------------------------------------------------------------
+
+    def _calm(self) -> None:
+        self.end_faults()
+        self._stir()
+        self.agenda.after(self._patience, lambda: self._rest(self.agenda.now))
+
+    def _rest(self, since: float) -> None:
+        now = self.agenda.now
+        last = max((since, *self.writes[-1:]))
+        if now - last >= QUIET_PERIOD_S or now - since >= CONVERGENCE_TIMEOUT_S:
+            self._finish()
+        else:
+            self.agenda.after(15, lambda: self._rest(since))
+
+    def _finish(self) -> None:
+        self._sync()
+        self.finish()
+        if (
+            self._before_upgrade is not None
+            and self.errands[-1] == UPGRADE
+            and not self.fate.struck
+        ):
+            self.notes += describe_restarts(self._before_upgrade, self.session.plane)
+        self.is_over = True
+        self.stop()
+
+
+def _request_sort_key(each: tuple[ServerConnection, IncomingRequest]) -> tuple[str, str, bytes]:
+    return each[1].method, each[1].target, each[1].body

@@ -1,0 +1,77 @@
+"""The scenarios that upgrade an operator, and what that does to the pods of the old version.
+
+A new version may mean to restart them, so a restart is reported and is no violation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import takewhile
+from typing import Any
+
+from wavetank.invariants.served.final_state import object_name
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.programs.operators.lifecycle import UPGRADE
+from wavetank.programs.operators.request_text import changed_fields, format_names
+from wavetank.programs.operators.user_operations import Scenario
+
+
+def upgrade_scenarios(first: Scenario, others: Sequence[Scenario]) -> list[Scenario]:
+    """Return the upgrade after the opening creations, alone and followed by further operations.
+
+    These are the rest of a script, or else one edit and the deletion of the resources.
+    """
+    created = tuple(takewhile(lambda each: each.method == "POST", first.operations))
+    endings = dict.fromkeys(((), first.operations[len(created) :]))
+    for method in ("PATCH", "DELETE") if created == first.operations else ():
+        following = (each.operations[len(created) :] for each in others if each.base == created)
+        endings[next((each for each in following if each[0].method == method), ())] = None
+    return [Scenario((*created, UPGRADE, *each)) for each in endings]
+
+
+def describe_restarts(before: ControlPlane, after: ControlPlane) -> Iterator[str]:
+    """Yield a line for each workload whose running pods were replaced, with the cause."""
+    by_uid = {kv.value.metadata.uid: kv.value for kv in before.store.keys.values()}
+    running = [
+        pod
+        for pod in before.stored_objects("Pod")
+        if pod.status.phase == "Running" and not is_deleting(pod)
+    ]
+    restarted: dict[str, list[str]] = {}
+    for pod in running:
+        workload = _workload_of(pod, by_uid)
+        if workload.kind != "Job" and _is_restarted(pod, after):
+            restarted.setdefault(workload.metadata.uid, []).append(key_of(pod))
+    for uid, keys in restarted.items():
+        yield f"the upgrade restarts Pod {format_names(keys)}: {_cause(by_uid[uid], after)}"
+    if not restarted:
+        yield "the upgrade restarts no pod"
+
+
+def _workload_of(obj: Any, by_uid: dict[str, Any]) -> Any:
+    kinds = {
+        "Pod": ("ReplicaSet", "StatefulSet", "DaemonSet", "Job"),
+        "ReplicaSet": ("Deployment",),
+    }
+    for owner in obj.metadata.owner_references:
+        if owner.uid in by_uid and by_uid[owner.uid].kind in kinds.get(obj.kind, ()):
+            return _workload_of(by_uid[owner.uid], by_uid)
+    return obj
+
+
+def _is_restarted(pod: Any, after: ControlPlane) -> bool:
+    now = after.stored_object("Pod", key_of(pod))
+    if now is None or now.metadata.uid != pod.metadata.uid or is_deleting(now):
+        return True
+    return [each.image for each in now.spec.containers] != [
+        each.image for each in pod.spec.containers
+    ]
+
+
+def _cause(workload: Any, after: ControlPlane) -> str:
+    name, now = object_name(workload), after.stored_object(workload.kind, key_of(workload))
+    if now is None or now.metadata.uid != workload.metadata.uid:
+        return f"{name} is {'deleted' if now is None else 'recreated'}"
+    paths = [path for path, *_ in changed_fields(workload, now) if path.startswith("spec.")]
+    return f"{name} changes in {format_names(paths)}" if paths else f"{name} is unchanged"

@@ -1,0 +1,352 @@
+"""User operations around an operator: on its resources, their children, and Namespaces.
+
+The operations are derived from the user's manifests and a seed. Each is an ordinary API request.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from itertools import count
+from random import Random
+from typing import Any, Protocol
+
+from attrs import evolve, field, frozen
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.round_robin import interleave
+from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
+from wavetank.invariants.served.final_state import object_name
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.json_text import json_text
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.patch import merge_patch
+from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.programs.operators.spec_edits import SpecEdit, spec_edits
+from wavetank.programs.serve.discovery import served_kinds
+from wavetank.programs.serve.faults import MERGE_PATCH as MERGE_PATCH
+
+MAX_EDIT_SCENARIOS = 6
+"""Number of edits that are tested first. The others are minor scenarios."""
+MAX_CHILD_SCENARIOS = 8
+"""Likewise, the number of the operator's objects that are deleted."""
+
+_KEPT_KINDS = {
+    *RETAINED_KINDS,
+    *RUN_ONCE_KINDS,
+    "PersistentVolume",
+    "Namespace",
+    CustomResourceDefinition.kind,
+}
+_OPERATOR_KINDS = ("Deployment", "RoleBinding")
+"""Kinds whose presence suggests that the operator runs in a Namespace."""
+
+
+@frozen
+class UserOperation:
+    """One API request made by a user.
+
+    - ``words``: a description of the operation, for reports.
+    - ``method``, ``path``, ``body``: the HTTP request.
+    - ``is_guess``: whether it has a generated value or target, which may be invalid.
+    - ``may_be_ignored``: whether it is a generated edit of a port, beside edits of other fields.
+    """
+
+    words: str
+    method: str
+    path: str
+    body: str = ""
+    is_guess: bool = field(default=False, eq=False)
+    may_be_ignored: bool = field(default=False, eq=False)
+
+
+Operations = tuple[UserOperation, ...]
+
+
+@frozen
+class Scenario:
+    """User ``operations`` to test with single faults. Another scenario covers ``base``.
+
+    ``is_minor``: whether it waits until the others have run without faults.
+    """
+
+    operations: Operations
+    base: Operations = ()
+    is_minor: bool = False
+
+
+class User(Protocol):
+    """A source of user operations."""
+
+    @property
+    def initial_objects(self) -> tuple[Any, ...]:
+        """The objects that exist before the first operation."""
+
+    def scenarios(self) -> Sequence[Scenario]:
+        """Return at least one scenario, the most important first."""
+
+    def random_operations(self, seed: int) -> Operations:
+        """Return the operations for a run with random faults."""
+
+
+def custom_resources_of(config: KubeConfig) -> tuple[CustomResource, ...]:
+    """Return the configuration's custom resources, which users create while the operator runs.
+
+    Raises ``BadInput`` if there are none, because the operator would have nothing to do.
+    """
+    resources = tuple(obj for obj in config.objects if isinstance(obj, CustomResource))
+    if not resources:
+        raise BadInput(
+            "--operator needs manifests with the operator's CustomResourceDefinition and at "
+            "least one resource of that kind, which user operations then create, update and "
+            "delete; or give your own operations with --script"
+        )
+    return resources
+
+
+def _definitions(config: KubeConfig) -> list[CustomResourceDefinition]:
+    return [each for each in config.objects if isinstance(each, CustomResourceDefinition)]
+
+
+def collection_paths(config: KubeConfig) -> dict[str, str]:
+    """Return each custom kind's collection path, with ``{namespace}`` in it if namespaced."""
+    paths = {}
+    for row in served_kinds(_definitions(config)):
+        scope = "/namespaces/{namespace}" if row.namespaced else ""
+        paths[row.name] = f"/apis/{row.api_version}{scope}/{row.plural}"
+    return paths
+
+
+def collection_of(obj: Any, config: KubeConfig) -> str:
+    """Return the path of an object's collection, in the version that the object names."""
+    version = encode_object(obj)["apiVersion"]
+    rows = [row for row in served_kinds(_definitions(config)) if row.name == obj.kind]
+    row = next((each for each in rows if each.api_version == version), rows[0])
+    scope = f"/namespaces/{obj.metadata.namespace or 'default'}" if row.namespaced else ""
+    return f"/{'apis' if '/' in row.api_version else 'api'}/{row.api_version}{scope}/{row.plural}"
+
+
+@frozen
+class _Subject:
+    """The operations on one object. ``reverts`` has the undoing of some of the ``edits``."""
+
+    create: UserOperation
+    edits: Operations
+    delete: UserOperation
+    reverts: Mapping[UserOperation, UserOperation] = {}
+
+
+class GeneratedUser:
+    """The built-in :class:`User`. Raises ``BadInput`` if there is no custom resource.
+
+    A resource that another one names is created before it and outlasts it, since a dangling
+    reference would be the user's mistake.
+
+    ``avoided``: the operations that random runs leave out.
+    """
+
+    def __init__(self, config: KubeConfig) -> None:
+        self.initial_objects = tuple(o for o in config.objects if not isinstance(o, CustomResource))
+        self.avoided: set[UserOperation] = set()
+        resources = custom_resources_of(config)
+        referrers = {id(each): _count_referrers(each, resources) for each in resources}
+        ordered = sorted(resources, key=lambda each: -referrers[id(each)])
+        self._config = config
+        self._resources = [_resource(each, config) for each in ordered]
+        self._required = sum(map(bool, referrers.values()))
+        self._namespace = _new_namespace(config)
+        self._namespace_deletion = _namespace_deletion(ordered, config, self._namespace)
+        self._child_deletions: Operations = ()
+
+    def add_children(self, children: Sequence[Any]) -> None:
+        """Let the user delete the operator's objects, except for data and finished work."""
+        by_kind: dict[str, list[UserOperation]] = {}
+        known = {row.name for row in served_kinds(_definitions(self._config))}
+        for each in children:
+            if each.kind in known - _KEPT_KINDS and not each.metadata.generate_name:
+                operation = evolve(_deletion(each, self._config), is_guess=True)
+                by_kind.setdefault(each.kind, []).append(operation)
+        self._child_deletions = tuple(interleave(map(iter, by_kind.values())))
+
+    def scenarios(self) -> Sequence[Scenario]:
+        """Return the creation of all resources, and that followed by each other kind of change."""
+        created = tuple(each.create for each in self._resources)
+        deleted = tuple(each.delete for each in reversed(self._resources))
+        edits = [*interleave(iter(each.edits) for each in self._resources)]
+        minor = (edits[MAX_EDIT_SCENARIOS:], self._child_deletions[MAX_CHILD_SCENARIOS:])
+        del edits[MAX_EDIT_SCENARIOS:]
+        reverts = {edit: undo for each in self._resources for edit, undo in each.reverts.items()}
+        undone = [(*created, edit, reverts[edit]) for edit in edits if edit in reverts]
+        undone += [(*each, each[-2]) for each in undone[:1]]  # creates again what was deleted
+        children = self._child_deletions[:MAX_CHILD_SCENARIOS]
+        endings: list[Operations] = [
+            *((edit,) for edit in edits[:1]),
+            deleted,
+            *interleave(((each,) for each in group) for group in (children, edits[1:])),
+        ]
+        endings.insert(min(4, len(endings)), (*deleted, *created))
+        is_moved = self._namespace_deletion[:1] == (self._namespace.create,)
+        namespace = Scenario(self._namespace_deletion, () if is_moved else created)
+        changed = [Scenario((*created, *each), created) for each in endings]
+        return [
+            Scenario(created),
+            *changed[:5],
+            *([namespace] if namespace.operations else []),
+            *changed[5:],
+            *(Scenario(each, each[:-1]) for each in undone),
+            Scenario((*created, self._namespace.create), created),
+            *(Scenario((*created, each), created, True) for each in interleave(map(iter, minor))),
+        ]
+
+    def lifecycle(self) -> Operations:
+        """Return operations that create, edit, delete and recreate each custom resource."""
+        lives = ((r.create, *r.edits[:1], r.delete, r.create) for r in self._resources)
+        return tuple(operation for life in lives for operation in life)
+
+    def random_operations(self, seed: int) -> Operations:
+        """Return a random sequence of operations for each object, interleaved."""
+        random = Random(f"errands {seed}")
+        subjects = (*self._resources, *([self._namespace] if random.random() < 0.25 else ()))
+        interleaved, pending = [], []
+        for index, each in enumerate(subjects):
+            edits = random.choices(each.edits, k=random.choice((0, 1, 1, 2))) if each.edits else []
+            ending = (each.delete, each.create)[: random.randrange(3)]
+            if index < self._required:
+                interleaved.append(each.create)
+                pending.append(edits)
+            else:
+                pending.append([each.create, *edits, *ending])
+        while any(pending):
+            interleaved.append(random.choice([life for life in pending if life]).pop(0))
+        if self._child_deletions and random.random() < 0.25:
+            place = random.randint(1, len(interleaved))
+            interleaved.insert(place, random.choice(self._child_deletions))
+        return tuple(each for each in interleaved if each not in self.avoided)
+
+
+def lifecycle_operations(config: KubeConfig) -> tuple[UserOperation, ...]:
+    """Return operations that create, patch, delete and recreate each custom resource."""
+    return GeneratedUser(config).lifecycle()
+
+
+def generate_operations(config: KubeConfig, seed: int) -> tuple[UserOperation, ...]:
+    """Generate the user operations for ``seed``, interleaving those on different resources."""
+    return GeneratedUser(config).random_operations(seed)
+
+
+def _count_referrers(resource: CustomResource, resources: Sequence[CustomResource]) -> int:
+    """Return how many other resources name this one, directly or through others."""
+    named = [resource]
+    for each in named:
+        name = json_text(each.metadata.name)
+        named += [
+            other
+            for other in resources
+            if other not in named and name in json_text([thaw(other.spec), thaw(other.rest)])
+        ]
+    return len(named) - 1
+
+
+def _creation(obj: Any, config: KubeConfig) -> UserOperation:
+    body = json_text(encode_object(obj))
+    return UserOperation(f"creates {object_name(obj)}", "POST", collection_of(obj, config), body)
+
+
+def _deletion(obj: Any, config: KubeConfig) -> UserOperation:
+    path = f"{collection_of(obj, config)}/{obj.metadata.name}"
+    return UserOperation(f"deletes {object_name(obj)}", "DELETE", path)
+
+
+def _resource(resource: CustomResource, config: KubeConfig) -> _Subject:
+    delete = _deletion(resource, config)
+
+    def operation(edit: SpecEdit) -> UserOperation:
+        words = f"sets {edit.field} of {object_name(resource)} to {json_text(edit.value)}"
+        patch = UserOperation(words, "PATCH", delete.path, json_text(edit.patch), edit.is_guess)
+        return evolve(patch, may_be_ignored=edit.is_port and not all(e.is_port for e in edits))
+
+    edits = spec_edits(resource, config.objects)
+    reverts = {operation(each): operation(each.revert) for each in edits if each.revert}
+    return _Subject(_creation(resource, config), tuple(map(operation, edits)), delete, reverts)
+
+
+def _namespace_deletion(
+    resources: Sequence[CustomResource], config: KubeConfig, spare: _Subject
+) -> Operations:
+    """Return operations that create the resources, and delete the Namespace of the last one.
+
+    If it is a system Namespace or the operator's own, they are created in the ``spare`` one
+    instead, with copies of the ConfigMaps and Secrets that they name.
+    """
+    home = next((r.metadata.namespace for r in reversed(resources) if r.metadata.namespace), "")
+    if not home:
+        return ()
+    inside: list[Any] = [each for each in config.objects if each.metadata.namespace == home]
+    if home not in SYSTEM_NAMESPACES and not any(o.kind in _OPERATOR_KINDS for o in inside):
+        created = (_creation(each, config) for each in resources)
+        return (*created, _deletion(Namespace(ObjectMeta(home, "")), config))
+    specs = json_text([thaw(each.spec) for each in resources])
+    name = spare.delete.path.rpartition("/")[2]
+    named = [o for o in inside if o not in resources and json_text(o.metadata.name) in specs]
+    copies = (
+        evolve(each, metadata=evolve(each.metadata, namespace=name)) if each in inside else each
+        for each in (*(o for o in named if o.kind in ("ConfigMap", "Secret")), *resources)
+    )
+    created = (evolve(_creation(each, config), is_guess=True) for each in copies)
+    return (spare.create, *created, spare.delete)
+
+
+def fresh_start(operations: Operations, config: KubeConfig) -> Operations:
+    """Return operations that ask for the same, but edit no resource and delete no child.
+
+    An edit becomes part of the resource's creation. A resource that ``config`` starts with is
+    deleted and created again.
+    """
+    initial = {
+        _deletion(o, config).path: o for o in config.objects if isinstance(o, CustomResource)
+    }
+    deleted = {each.path.rpartition("/")[2] for each in operations if each.method == "DELETE"}
+    given = {_deletion(o, config).path for o in config.objects if o.metadata.name in deleted}
+    custom = tuple(f"/apis/{o.metadata.name.partition('.')[2]}/" for o in _definitions(config))
+    result: list[UserOperation] = []
+    created: dict[str, int] = {}
+    for each in operations:
+        if each.method == "PATCH" and each.path in initial:
+            resource = initial.pop(each.path)
+            result += (_deletion(resource, config), _creation(resource, config))
+            created[each.path] = len(result) - 1
+        if each.method == "PATCH" and each.path in created and each.path.startswith(custom):
+            creation = result[created[each.path]]
+            body = merge_patch(json.loads(creation.body), json.loads(each.body))
+            result[created[each.path]] = evolve(creation, body=json_text(body))
+        elif each.method != "DELETE" or each.path in created or each.path in given:
+            if each.method == "POST":
+                created[f"{each.path}/{json.loads(each.body)['metadata'].get('name')}"] = len(
+                    result
+                )
+            elif each.method == "DELETE":
+                initial.pop(each.path, None)
+            result.append(each)
+    return tuple(result)
+
+
+def _new_namespace(config: KubeConfig) -> _Subject:
+    """Return operations on a Namespace that resembles one in the manifests, in name and labels."""
+    existing = {o.metadata.name: o.metadata for o in config.objects if o.kind == "Namespace"}
+    own = [name for name in existing if name != "default" and not name.startswith("kube-")]
+    model = own[0] if own else "default"
+    name = next(each for n in count(2) if (each := f"{model[:55]}-{n}") not in existing)
+    labels = dict(existing[model].labels) if model in existing else {}
+    labels.pop("kubernetes.io/metadata.name", None)
+    collection, label = "/api/v1/namespaces", f"Namespace {name}"
+    data = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}}
+    change = json_text({"metadata": {"labels": dict.fromkeys(labels) or {"team": "other"}}})
+    return _Subject(
+        UserOperation(f"creates {label}", "POST", collection, json_text(data)),
+        (UserOperation(f"changes the labels of {label}", "PATCH", f"{collection}/{name}", change),),
+        UserOperation(f"deletes {label}", "DELETE", f"{collection}/{name}"),
+    )

@@ -1,0 +1,368 @@
+"""Python API for a served cluster: ``with serving() as cluster: ...``.
+
+The server runs in its own thread. Callers are in another thread, so operations that change the
+session are handed to the server's thread.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import tempfile
+import threading
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
+from contextlib import ExitStack, contextmanager, nullcontext
+from pathlib import Path
+from time import time as now
+from typing import Any, TypeVar
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.traces.trace_file import dump_trace, read_trace
+from wavetank.model.api.feature_gates import parse_gate_settings
+from wavetank.model.api.times import format_time
+from wavetank.model.apiserver.complete import OPTIONAL_PLUGINS
+from wavetank.model.apiserver.rendering import HttpResponse
+from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES, complete_cluster
+from wavetank.model.assembled.served_cluster import with_namespaces as with_namespaces
+from wavetank.model.cluster.clients import Call, watches_of
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.root_ca import root_ca_map
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.keyword_aliases import keyword_aliases
+from wavetank.programs.serve.action_log import ActionLog
+from wavetank.programs.serve.controller_selection import with_controllers
+from wavetank.programs.serve.credentials import build_kubeconfig as build_kubeconfig
+from wavetank.programs.serve.credentials import (
+    parse_service_account,
+    server_certificate,
+    service_account_files,
+    write_kubeconfig,
+)
+from wavetank.programs.serve.faults import FaultCoverage, FaultOptions
+from wavetank.programs.serve.foreign_requests import parse_host
+from wavetank.programs.serve.recorded_session import requests_of
+from wavetank.programs.serve.server import HOST, SessionServer
+from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session, SessionViolation
+from wavetank.programs.serve.time_mode import TimeMode
+from wavetank.programs.serve.tokens import MAX_SECONDS
+from wavetank.report.output_file import write_atomically
+
+DEFAULT_NAMESPACES = SYSTEM_NAMESPACES
+
+MAX_FAULTS = 10_000
+
+T = TypeVar("T")
+_THREAD = "wavetank serve"
+
+
+def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
+    """Return the configuration with effectively unlimited faults and ``spare`` API servers."""
+    budgets = FrozenMap(dict.fromkeys(config.faults, MAX_FAULTS))
+    return evolve(config, faults=budgets, spare_api_servers=spare)
+
+
+def empty_cluster() -> KubeConfig:
+    """Return a cluster of three empty nodes with capacity for ten pods each."""
+    return complete_cluster(KubeConfig(objects=()))
+
+
+def load_cluster_config(
+    paths: Sequence[str],
+    feature_gates: str = "",
+    read: Callable[[Sequence[str]], Any] | None = None,
+    *,
+    as_is: bool = False,
+) -> KubeConfig:
+    """Load a complete cluster from manifests, or an empty one if there are none.
+
+    ``feature_gates`` is a list such as ``A=true,B=false``. ``read`` replaces the reader of
+    manifests. Raises ``BadInput``.
+    """
+    settings, config = _gate_settings(feature_gates), KubeConfig(objects=())
+    if paths:
+        from wavetank.manifests import gated_fields
+        from wavetank.manifests.inventory.configuration import load_manifest_world
+
+        with gated_fields.feature_gates(feature_gates) if settings else nullcontext():
+            config = load_manifest_world(paths, read).config
+    return with_namespaces(config) if as_is else complete_cluster(config, settings)
+
+
+def _gate_settings(text: str) -> dict[str, bool]:
+    try:
+        return parse_gate_settings(text)
+    except ValueError as error:
+        raise BadInput(f"--feature-gates: {error}") from None
+
+
+def _without_admission_plugins(config: KubeConfig, names: str) -> KubeConfig:
+    """Return the configuration with a list of plugins disabled. Raises ``BadInput``."""
+    disabled = tuple(filter(None, map(str.strip, names.split(","))))
+    for name in disabled:
+        if name not in OPTIONAL_PLUGINS:
+            raise BadInput(
+                f"--disable-admission-plugins: unknown plugin {truncate_name(name)!r}"
+                f"{did_you_mean(name, OPTIONAL_PLUGINS)}"
+            )
+    return evolve(config, disabled_admission_plugins=disabled) if disabled else config
+
+
+class Cluster:
+    """A handle to a served cluster.
+
+    - ``url``: the API server's URL.
+    - ``kubeconfig``: the path of a kubeconfig file for it.
+    - ``environment``: environment variables that point kubectl and other clients at it.
+    - ``authority``, ``token``: with TLS, the CA certificate in PEM and the administrator's token.
+    """
+
+    def __init__(
+        self,
+        door: SessionServer,
+        loop: asyncio.AbstractEventLoop,
+        url: str,
+        folder: Path,
+        authority: str = "",
+    ) -> None:
+        self._door, self._loop = door, loop
+        self.url = url
+        self.authority, self.token = authority, authority and door.tokens.for_administrator()
+        self.kubeconfig = write_kubeconfig(
+            folder / "kubeconfig", url, authority=authority, token=self.token
+        )
+        self.environment = {
+            "KUBECONFIG": str(self.kubeconfig),
+            "KUBECACHEDIR": str(folder / "cache"),
+        }
+
+    def token_for(self, account: str) -> str:
+        """Return a token of the service account ``namespace/name``. Raises ``BadInput``."""
+        spec = FrozenMap({"expirationSeconds": MAX_SECONDS})
+        door, (namespace, name) = self._door, parse_service_account(account)
+        issued = door.tokens.request(door.session.plane, namespace, name, spec)
+        if isinstance(issued, HttpResponse):
+            raise BadInput(
+                f"there is no ServiceAccount {namespace}/{name}; add it to the manifests"
+            )
+        return str(issued["status"]["token"])
+
+    @contextmanager
+    def in_cluster(
+        self, account: str | None = None, folder: Path | None = None
+    ) -> Iterator[dict[str, str]]:
+        """Provide the environment of a pod that runs as a service account, or as the administrator.
+
+        The token, CA and namespace files are in ``folder``, by default a temporary one.
+        ``KUBECONFIG`` has the same identity, so that no client falls back to another cluster.
+        """
+        if not self.authority:
+            raise BadInput("service accounts and in-cluster configuration need TLS; add --tls")
+        access = {
+            "authority": self.authority,
+            "token": self.token if account is None else self.token_for(account),
+            "namespace": "default" if account is None else parse_service_account(account)[0],
+        }
+        with ExitStack() as stack:
+            own = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-")))
+            folder = folder or own / "serviceaccount"
+            stack.enter_context(service_account_files(folder, **access))
+            yield self.environment | {
+                "KUBECONFIG": str(write_kubeconfig(own / "kubeconfig", self.url, **access)),
+                "KUBERNETES_SERVICE_HOST": HOST,
+                "KUBERNETES_SERVICE_PORT": self.url.rpartition(":")[2],
+                "WAVETANK_ADMIN_KUBECONFIG": str(self.kubeconfig),
+                "WAVETANK_SERVICE_ACCOUNT_DIR": str(folder.absolute()),
+            }
+
+    @property
+    def broken(self) -> tuple[SessionViolation, ...]:
+        """The invariant violations so far, with their traces."""
+        return tuple(self._door.session.broken)
+
+    @property
+    def unchecked(self) -> tuple[str, ...]:
+        """The names of the invariants that are left out because a component is switched off."""
+        return self._door.session.unchecked
+
+    @property
+    def notices(self) -> tuple[str, ...]:
+        """What the cluster has stored but does not enforce, and what it has assumed."""
+        return self._door.session.notices
+
+    @property
+    def fault_coverage(self) -> FaultCoverage | None:
+        """How many requests were eligible for a fault and how many got one; None without faults."""
+        return None if self._door.faults is None else self._door.faults.coverage()
+
+    @property
+    def steps(self) -> int:
+        """The number of actions so far."""
+        return self._do(lambda: self._door.session.steps)
+
+    @property
+    def requests(self) -> tuple[Call, ...]:
+        """The requests that clients have sent so far."""
+        return self._do(lambda: requests_of(self._door.session.actions()))
+
+    @property
+    def watches(self) -> tuple[str, ...]:
+        """The names of the open watches, such as ``kubectl #1``."""
+        return tuple(watches_of(self._door.session.plane))
+
+    def record(self, path: Path) -> None:
+        """Save the session so far as a trace, for ``wavetank replay`` and ``show``.
+
+        Raises ``BadInput`` if the path cannot be written or holds a file that is not a trace.
+        """
+        if path.exists():
+            read_trace(path)
+        write_atomically(path, dump_trace(self._do(self._door.session.trace)))
+
+    def settle(self) -> None:
+        """Run the controllers, the scheduler and the kubelets until they are idle."""
+        self._do(self._door.release_jobs)
+
+    def pass_time(self, seconds: int) -> None:
+        """Advance simulated time by ``seconds``, then settle."""
+        self._do(self._door.session.release_jobs)
+        self._do(lambda: self._door.move(lambda: self._door.session.pass_time(seconds)))
+
+    def end_watches(self) -> None:
+        """End all open watches. Their clients have already been sent the available events."""
+        self._do(self._door.end_watches)
+
+    def rest(self) -> None:
+        """Check the ``eventually`` invariants, assuming that clients send no more requests.
+
+        Violations are added to ``broken``. The cluster's state does not change.
+        """
+        self._do(self._door.session.rest)
+
+    def _do(self, work: Callable[[], T]) -> T:
+        """Run ``work`` in the server's thread, or here if that is the caller's or has ended."""
+        if not self._loop.is_running() or threading.current_thread().name == _THREAD:
+            return work()
+        done: Future[T] = Future()
+
+        def run() -> None:
+            try:
+                done.set_result(work())
+            except BaseException as error:
+                done.set_exception(error)
+
+        self._loop.call_soon_threadsafe(run)
+        return done.result()
+
+
+@keyword_aliases(world="model")
+@contextmanager
+def serving(
+    *paths: str,
+    config: KubeConfig | None = None,
+    model: str = "kube",
+    time: str = "quiet",
+    faults: int | FaultOptions | None = None,
+    port: int = 0,
+    save: Path | None = None,
+    on_broken: Callable[[SessionViolation], None] = lambda broken: None,
+    controllers: str = "*",
+    feature_gates: str = "",
+    disable_admission_plugins: str = "",
+    as_is: bool = False,
+    tls: bool = False,
+    webhook_services: Mapping[str, int] | None = None,
+    allow_hosts: Sequence[str] = (),
+) -> Iterator[Cluster]:
+    """Serve a cluster for the duration of a ``with`` block.
+
+    - ``paths``, ``config``: the initial cluster, as manifests or as a configuration.
+    - ``model``: ``kube``, or ``full`` for a replicated etcd.
+    - ``time``: ``quiet``, ``manual``, or the number of simulated seconds per real second.
+    - ``faults``: the faults to inject, a seed for random faults, or None for no faults.
+    - ``port``: the port to listen on, or 0 for any free port.
+    - ``save``: the directory for the traces of violations, or None not to save them.
+    - ``controllers``: the built-in components to run, such as ``*,-scheduler`` or ``none``.
+    - ``feature_gates``: the gates that differ from their defaults, such as ``A=true,B=false``.
+    - ``disable_admission_plugins``: the plugins that do not run, such as ``ServiceAccount``.
+    - ``as_is``: do not add the behaviour and objects of a real cluster.
+    - ``tls``: serve HTTPS, and require tokens.
+    - ``webhook_services``: the port on 127.0.0.1 for each webhook Service, by ``namespace/name``.
+    - ``allow_hosts``: further names by which clients may reach the server.
+
+    Raises ``BadInput`` for invalid arguments.
+    """
+    pace = TimeMode.parse(time)
+    if config is None:
+        config = load_cluster_config(paths, feature_gates, as_is=as_is)
+    elif not as_is:
+        config = complete_cluster(config, _gate_settings(feature_gates))
+    config = _without_admission_plugins(config, disable_admission_plugins)
+    config = with_controllers(config, controllers)
+    hosts = tuple(map(parse_host, allow_hosts))
+    context, authority = server_certificate(*hosts) if tls else (None, "")
+    if authority:
+        config = _with_root_ca(config, authority)
+    if pace.is_real and not config.begins:
+        config = evolve(config, begins=format_time(int(now())))
+    chosen = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)
+    fate = chosen.fate(is_replicated=model == "full")
+    if fate is not None:
+        config = with_faults(config, spare=0 if model == "full" else len(SPARE_SERVER_LAGS))
+    session = _session_class(model)(
+        config,
+        folder=save,
+        on_broken=on_broken,
+    )
+    session.earlier = ActionLog()
+    if pace.works:
+        session.settle()
+    loop = asyncio.new_event_loop()
+    thread = threading.Thread(target=loop.run_forever, name=_THREAD, daemon=True)
+    thread.start()
+    try:
+        with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
+            door = SessionServer(
+                session,
+                pace,
+                fate,
+                tls=context,
+                webhook_services=webhook_services,
+                allow_hosts=hosts,
+                fault_client=chosen.client,
+            )
+            try:
+                number = asyncio.run_coroutine_threadsafe(door.start(port), loop).result()
+            except OSError as error:
+                raise BadInput(f"cannot listen on port {port}: {error.strerror}") from None
+            try:
+                yield Cluster(
+                    door, loop, f"{door.scheme}://{HOST}:{number}", Path(folder), authority
+                )
+            finally:
+                asyncio.run_coroutine_threadsafe(door.stop(), loop).result()
+    finally:
+        loop.call_soon_threadsafe(loop.stop)
+        thread.join()
+        loop.close()
+
+
+def _with_root_ca(config: KubeConfig, authority: str) -> KubeConfig:
+    """Return the configuration with this certificate in each ``kube-root-ca.crt``."""
+    objects = (
+        root_ca_map(each.metadata.namespace, authority)
+        if each == root_ca_map(each.metadata.namespace, config.root_ca)
+        else each
+        for each in config.objects
+    )
+    return evolve(config, root_ca=authority, objects=tuple(objects))
+
+
+def _session_class(world: str) -> type[Session]:
+    """Return the session class for a single etcd store (``kube``) or a Raft group (``full``)."""
+    if world == "kube":
+        return Session
+    from wavetank.programs.serve.replicated import ReplicatedSession
+
+    return ReplicatedSession

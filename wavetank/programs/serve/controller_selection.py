@@ -1,0 +1,113 @@
+"""Parses ``--controllers``, which switches built-in components off, as in kube-controller-manager.
+
+``*`` enables every component, ``foo`` enables one and ``-foo`` disables one; the first mention of a
+name decides. Besides the controllers there are ``scheduler`` and ``kubelet``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.meta import KubeObject, ObjectMeta
+from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT
+from wavetank.model.assembled.kube import ON_REQUEST
+from wavetank.model.assembled.served import FOR_CLIENTS
+from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS, ONLY_FOR_CLIENTS
+from wavetank.model.cluster.cast import KUBELETS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.controllers.binding import BINDER
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
+from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER, root_ca_map
+from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
+
+_ALIASES = {
+    "endpoints": "endpoint",
+    "horizontalpodautoscaling": "horizontalpodautoscaler",
+    "podgc": "podgarbagecollector",
+    "pvcprotection": "persistentvolumeclaimprotection",
+    "pvprotection": "persistentvolumeprotection",
+    "persistentvolumeattachdetach": "attachdetach",
+    "rootcacertpublisher": "rootcacertificatepublisher",
+    "kubescheduler": "scheduler",
+}
+"""kube-controller-manager's other names for a controller, in normalized form."""
+
+_NOT_SIMULATED = frozenset(
+    """bootstrapsigner certificatesigningrequestapproving certificatesigningrequestcleaner
+    certificatesigningrequestsigning cloudnodelifecycle csrapproving
+    csrcleaner csrsigning devicetainteviction
+    kubeapiserverservingclustertrustbundlepublisher legacyserviceaccounttokencleaner nodeipam
+    noderoute persistentvolumeexpander podcertificaterequestcleaner resourceclaim
+    route selinuxwarning service servicecidr servicelb
+    serviceaccounttoken storageversiongarbagecollector storageversionmigrator tokencleaner ttl
+    validatingadmissionpolicystatus volumeattributesclassprotection""".split()  # noqa: SIM905
+)
+"""Controllers of kube-controller-manager that the model may lack. Disabling one does nothing."""
+
+
+def _normalized(name: str) -> str:
+    short = name.replace("-", "").removesuffix("controller").removesuffix("controller")
+    return _ALIASES.get(short, short)
+
+
+def component_names() -> tuple[str, ...]:
+    """Return the names of the components that can be switched off."""
+    optional = (
+        each.name for each in (*ON_REQUEST, *ONLY_FOR_CLIENTS) if each.name.endswith("-controller")
+    )
+    return tuple(dict.fromkeys((*(each.name for each in FOR_CLIENTS), *optional, KUBELETS)))
+
+
+def disabled_by(selection: str) -> tuple[str, ...]:
+    """Return the components that a list such as ``*,-deployment`` leaves off.
+
+    ``none`` and the empty list leave all off. Raises ``BadInput`` for an unknown name.
+    """
+    names = component_names()
+    by_short = {_normalized(name): name for name in names}
+    items = [] if selection == "none" else [each.strip() for each in selection.split(",")]
+    enabled: dict[str, bool] = {}
+    for item in filter(None, items):
+        short, is_on = _normalized(item.removeprefix("-")), not item.startswith("-")
+        if short in by_short:
+            enabled.setdefault(by_short[short], is_on)
+        elif short == "tainteviction":
+            raise BadInput("--controllers: taint eviction is part of node-lifecycle-controller")
+        elif short in _NOT_SIMULATED and is_on:
+            raise BadInput(f"--controllers: {item} is not simulated; leave it out")
+        elif item != "*" and short not in _NOT_SIMULATED:
+            hint = did_you_mean(item.removeprefix("-"), names)
+            raise BadInput(f"--controllers: unknown controller {truncate_name(item)!r}{hint}")
+    enabled.setdefault(CORDON_TAINT.name, enabled.get(NODE_LIFECYCLE.name, "*" in items))
+    return tuple(name for name in names if not enabled.get(name, "*" in items))
+
+
+def _without(config: KubeConfig, made: Callable[[str], KubeObject]) -> KubeConfig:
+    """Remove the object that a controller makes in each namespace, given as a function of it."""
+    objects = (each for each in config.objects if each != made(each.metadata.namespace))
+    return evolve(config, objects=tuple(objects))
+
+
+def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
+    """Return the configuration with only the selected components.
+
+    Without ``kubelet`` the cluster starts without nodes. Nodes that clients create never have one.
+    """
+    disabled = disabled_by(selection)
+    if KUBELETS in disabled:
+        config = evolve(config, nodes=(), spare_nodes=(), static_pods=())
+    if BINDER.name in disabled:  # nothing would provision its volumes
+        objects = tuple(each for each in config.objects if each != DEFAULT_STORAGE_CLASS)
+        config = evolve(config, objects=objects)
+    if ROOT_CA_PUBLISHER.name in disabled:
+        config = _without(config, lambda space: root_ca_map(space, config.root_ca))
+    if SERVICE_ACCOUNTS.name in disabled:  # as envtest does
+        config = _without(config, lambda space: ServiceAccount(ObjectMeta("default", space)))
+        plugins = (*config.disabled_admission_plugins, SERVICE_ACCOUNT)
+        config = evolve(config, disabled_admission_plugins=plugins)
+    return evolve(config, disabled_controllers=disabled) if disabled else config

@@ -1,0 +1,91 @@
+"""What clients need to reach a served cluster: certificates, kubeconfigs and in-cluster files."""
+
+from __future__ import annotations
+
+import json
+import os
+import ssl
+from base64 import b64encode
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.support.errors import BadInput, truncate_name
+
+
+def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:
+    """Return a TLS context for 127.0.0.1 and ``names``, and its new CA's certificate in PEM.
+
+    The CA's key is discarded. Raises ``BadInput`` if trustme is not installed.
+    """
+    try:
+        import trustme  # slow to import, and plain HTTP does not need it
+    except ModuleNotFoundError:
+        raise BadInput("--tls needs trustme, which is not installed: pip install trustme") from None
+    authority = trustme.CA(organization_name="wavetank")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    authority.issue_cert("127.0.0.1", "localhost", *names).configure_cert(context)
+    return context, authority.cert_pem.bytes().decode()
+
+
+def build_kubeconfig(
+    url: str, *, authority: str = "", token: str = "", namespace: str = "default"
+) -> dict[str, Any]:
+    """Return a kubeconfig that points at ``url``; for HTTPS, with a CA in PEM and a token."""
+    cluster: dict[str, Any] = {"server": url}
+    if authority:
+        cluster["certificate-authority-data"] = b64encode(authority.encode()).decode()
+    elif url.startswith("http:"):
+        cluster["insecure-skip-tls-verify"] = True  # the Node client refuses plain HTTP without it
+    context = {"cluster": "wavetank", "user": "wavetank", "namespace": namespace}
+    return {
+        "apiVersion": "v1",
+        "kind": "Config",
+        "clusters": [{"name": "wavetank", "cluster": cluster}],
+        "users": [{"name": "wavetank", "user": {"token": token} if token else {}}],
+        "contexts": [{"name": "wavetank", "context": context}],
+        "current-context": "wavetank",
+    }
+
+
+def write_kubeconfig(path: Path, url: str, **access: str) -> Path:
+    """Write a kubeconfig that only its owner can read, and return its path."""
+    _create_private(path, json.dumps(build_kubeconfig(url, **access), indent=2) + "\n")
+    return path
+
+
+def _create_private(path: Path, text: str) -> None:
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
+        file.write(text)
+
+
+def parse_service_account(text: str) -> tuple[str, str]:
+    """Parse ``NAMESPACE/NAME``, or a name in the default namespace. Raises ``BadInput``."""
+    namespace, slash, name = text.rpartition("/")
+    if not name or "/" in namespace or (slash and not namespace):
+        raise BadInput(f"--service-account {truncate_name(text)!r}: expected NAMESPACE/NAME")
+    return namespace or "default", name
+
+
+@contextmanager
+def service_account_files(
+    folder: Path, *, authority: str, token: str, namespace: str
+) -> Iterator[None]:
+    """Provide the files that a pod finds in its token volume, and remove them afterwards.
+
+    Raises ``BadInput`` if one of them exists: it may be the credential of a real pod.
+    """
+    with ExitStack() as created:
+        try:
+            folder.mkdir(parents=True, exist_ok=True)
+            for name, text in (("token", token), ("ca.crt", authority), ("namespace", namespace)):
+                _create_private(folder / name, text)
+                created.callback((folder / name).unlink, missing_ok=True)
+        except OSError as error:
+            raise BadInput(
+                f"--service-account-dir: cannot create {error.filename}: {error.strerror}; "
+                "choose a writable directory without a token"
+            ) from None
+        yield

@@ -1,0 +1,317 @@
+"""Fault schedule: decides which requests, watch events and controller runs fail or are delayed.
+
+The decision depends on the seed, the identity of the event and how often that event has occurred
+before. It never depends on the clock, so a client that repeats its behaviour meets the same faults.
+Injected faults are recorded, and a run can take such a list instead of a seed. A run is shrunk by
+shortening the list, even if its clients then behave differently.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
+from fnmatch import fnmatchcase
+from hashlib import blake2b
+from itertools import islice
+
+from attrs import define, field, frozen
+
+from wavetank.core.support.round_robin import interleave
+
+READS = "GET"
+WRITES = "write"
+WATCH = "watch"
+CONTROLLERS = "controllers"
+USER = "user"
+HISTORY = "history"
+
+
+@frozen
+class FaultType:
+    """A type of fault.
+
+    - ``what``: its name.
+    - ``words``: its description in reports, with a ``{seconds}`` placeholder.
+    - ``seconds``: its possible durations, simplest first.
+    - ``is_drawn``: whether it is chosen at random, or only when requested by name.
+    """
+
+    what: str
+    words: str
+    seconds: tuple[float, ...] = (0,)
+    is_drawn: bool = True
+
+
+LEADER_LOSS = FaultType("leader", "is interrupted by the loss of the etcd leader")
+"""Loss of the etcd leader. Applies only when etcd is replicated."""
+
+FAILOVER = FaultType("failover", "comes after the leader has lost its Lease", is_drawn=False)
+"""A second replica takes over. Applies only to an operator process with leader election."""
+
+_REJECTIONS = (
+    FaultType("unavailable", "is rejected: the API server is unavailable"),
+    FaultType("throttled", "is rejected: too many requests"),
+)
+FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
+    READS: (
+        *_REJECTIONS,
+        FaultType("slow", "gets its response {seconds:g} s late", (2, 20)),
+        FaultType("stale", "reaches an API server whose cache is {seconds:g} s stale", (120, 600)),
+        FaultType("expired", "is rejected: its resourceVersion is too old"),
+        FaultType("unstreamed", "is served with sendInitialEvents ignored", is_drawn=False),
+        LEADER_LOSS,
+    ),
+    WRITES: (
+        FaultType(
+            "killed",
+            "takes effect, but the operator is killed before the response and restarts after "
+            "{seconds:g} s",
+            (1, 10, 60),
+        ),
+        FaultType(
+            "elsewhere",
+            "takes effect, but the operator is killed and reconnects after 1 s to an API server "
+            "whose cache is {seconds:g} s stale",
+            (120, 600),
+        ),
+        *_REJECTIONS,
+        FaultType("conflict", "comes just after another client has modified the object"),
+        FaultType("lost", "takes effect, but the client gets a timeout"),
+        FaultType("slow", "takes effect, but the response is delayed by {seconds:g} s", (2, 20)),
+        LEADER_LOSS,
+    ),
+    WATCH: (
+        FaultType("late", "are delayed by {seconds:g} s", (2, 20, 60)),
+        FaultType("dropped", "are delivered, then the watch disconnects"),
+        FaultType("doubled", "are delivered twice"),
+    ),
+    CONTROLLERS: (
+        FaultType("late", "is delayed by {seconds:g} s", (5, 30)),
+        FaultType("node", "runs while a node loses power"),
+        FaultType("collector", "runs while the garbage collector crashes"),
+        FaultType("server", "runs while the API server restarts and all watches disconnect"),
+    ),
+    USER: (
+        FaultType("away", "happens while the operator is down for {seconds:g} s", (10, 90)),
+        FaultType("soon", "follows after only {seconds:g} s", (5, 1, 0.05)),
+        FAILOVER,
+    ),
+    HISTORY: (
+        FaultType("elsewhere", "the operator restarts against the stale API server"),
+        FaultType("stale", "the operator's cached reads reach the stale API server"),
+    ),
+}
+"""The fault types for reads, writes, watch events, controller runs and user operations.
+
+Those of ``HISTORY`` stop an API server's cache just before a creation, deletion or user operation.
+An operator meets that server after the last user operation.
+"""
+
+FAULT_ONE_IN: Mapping[str, int] = {
+    READS: 16,
+    WRITES: 8,
+    WATCH: 8,
+    CONTROLLERS: 16,
+    USER: 3,
+    HISTORY: 32,
+}
+"""Fault rate per category: on average, one event in this many gets a fault."""
+
+MAX_FAULTS_PER_RUN = 6
+"""Maximum number of faults in one run."""
+
+
+@frozen
+class InjectedFault:
+    """One injected fault.
+
+    - ``sort``: its category, a key of :data:`FAULT_TYPES`.
+    - ``where``: the event that it hits (``PATCH /apis/...``). ``*`` matches any text.
+    - ``number``: the occurrence of that event, counted from 1.
+    - ``what``: the name of the fault type.
+    - ``seconds``: its duration.
+    """
+
+    sort: str
+    where: str
+    number: int
+    what: str
+    seconds: float = 0
+
+    @property
+    def said(self) -> str:
+        """A description of the fault without its target."""
+        words = next(way.words for way in FAULT_TYPES[self.sort] if way.what == self.what)
+        return words.format(seconds=self.seconds)
+
+    def sentence(self) -> str:
+        """Describe the fault and its target in one clause."""
+        said = self.said
+        which = "" if self.number == 1 else f" (occurrence {self.number})"
+        match self.sort:
+            case "watch":
+                return f"watch events for {self.where}{which} {said}"
+            case "controllers":
+                return f"round {self.number} of the built-in controllers {said}"
+            case "user":
+                return f"user operation {self.number} {said}"
+            case "history":
+                return f"an API server's cache stops just before {self.where}{which}; later, {said}"
+            case _:
+                return f"{self.where}{which} {said}"
+
+
+SINGLE_FAULT_ORDER = (
+    (WRITES, "unavailable"),
+    (WRITES, "killed"),
+    (WRITES, "lost"),
+    (WRITES, "slow"),
+    (WRITES, "conflict"),
+    (WRITES, "throttled"),
+    (USER, "away"),
+    (USER, "soon"),
+    (WATCH, "late"),
+    (WATCH, "dropped"),
+    (READS, "unavailable"),
+    (CONTROLLERS, "late"),
+)
+"""Fault types that are tried one at a time, most revealing first within each category.
+
+Stale reads are aimed instead (``HISTORY``); only random runs use their fixed lags.
+"""
+
+OPENING_FAULTS = 3
+"""Number of fault types that every distinct creation gets before anything else is tried."""
+
+MAX_OCCURRENCES = 8
+"""Number of occurrences of one event that get single faults. A polling client has hundreds."""
+
+EventCounts = Mapping[tuple[str, str], int]
+"""How often each event occurred in a run, by category and event."""
+
+
+def enumerate_single_faults(
+    counts: EventCounts, after: EventCounts | None = None
+) -> Iterator[InjectedFault]:
+    """Yield the single faults of a run whose event counts are ``counts``.
+
+    Creations come first. The order then rotates through the distinct events and the fault types,
+    so that one frequent request cannot use up a budget. The occurrences in ``after`` are skipped.
+    """
+
+    def faults_of(sort: str, where: str, turn: int) -> Iterator[InjectedFault]:
+        names = [what for kind, what in SINGLE_FAULT_ORDER if kind == sort]
+        if sort in (READS, WRITES):
+            names = [what for what in names if what not in set(inapplicable_faults(where))]
+        if not where.startswith("POST"):
+            names = names[turn % len(names) :] + names[: turn % len(names)]
+        first = (after or {}).get((sort, where), 0) + 1
+        numbers = range(first, counts[sort, where] + 1)[:MAX_OCCURRENCES]
+        seconds = {way.what: way.seconds[-1] for way in FAULT_TYPES[sort]}
+        for shift in range(len(names)):
+            for position, number in enumerate(numbers):
+                what = names[(shift + position) % len(names)]
+                yield InjectedFault(sort, where, number, what, seconds[what])
+
+    creations: list[Iterator[InjectedFault]] = []
+    writes: list[Iterator[InjectedFault]] = []
+    others: dict[str, list[Iterator[InjectedFault]]] = {}
+    for sort, where in counts:
+        if sort == HISTORY:
+            continue
+        if sort != WRITES:
+            group = others.setdefault(sort, [])
+        elif where.endswith("/events"):
+            continue
+        else:
+            group = creations if where.startswith("POST") else writes
+        group.append(faults_of(sort, where, len(group)))
+    yield from interleave(islice(each, OPENING_FAULTS) for each in creations)
+    rest = interleave(map(interleave, others.values()))
+    yield from interleave((interleave(writes), interleave(creations), rest))
+
+
+def inapplicable_faults(shape: str) -> Iterator[str]:
+    """Yield the fault types that cannot apply to requests of this shape."""
+    if "://" in shape:  # a call to a mock
+        yield from ("conflict", "elsewhere")
+    elif not shape.startswith(("PUT", "PATCH")):
+        yield "conflict"
+    if "?watch" not in shape:
+        yield "unstreamed"
+    if "resourceVersion=" not in shape:
+        yield "expired"
+    if not shape.endswith("?resourceVersion=0"):
+        yield "stale"  # other reads return etcd's state, whichever API server handles them
+
+
+@define
+class FaultSchedule:
+    """The fault schedule of one run.
+
+    - ``seed``: the seed from which faults are drawn.
+    - ``given``: if not None, inject exactly these faults instead.
+    - ``struck``: the faults injected so far.
+    - ``is_over``: whether injection has stopped.
+    - ``without``: the names of fault types that are never drawn.
+    - ``one_in``: per category, one event in this many gets a fault, on average.
+    - ``most``: the maximum number of faults drawn in the run.
+    - ``is_brief``: whether every drawn fault has its shortest duration.
+    """
+
+    seed: int = 0
+    given: tuple[InjectedFault, ...] | None = None
+    struck: list[InjectedFault] = field(factory=list)
+    is_over: bool = False
+    counts: Counter[tuple[str, str]] = field(factory=Counter)
+    without: tuple[str, ...] = (LEADER_LOSS.what,)
+    one_in: Mapping[str, int] = FAULT_ONE_IN
+    most: float = MAX_FAULTS_PER_RUN
+    is_brief: bool = field(default=False, kw_only=True)
+    _met: Counter[InjectedFault] = field(factory=Counter)
+
+    def of(self, sort: str, where: str, without: Collection[str] = ()) -> InjectedFault | None:
+        """Count one occurrence of an event and return the fault to inject into it, or None.
+
+        ``without`` names the fault types that do not apply to this event.
+        """
+        self.counts[sort, where] += 1
+        number = self.counts[sort, where]
+        if self.is_over:
+            return None
+        fault = None
+        if self.given is None:
+            fault = self._drawn(sort, where, number, {*self.without, *without})
+        for each in self.given or ():
+            applies = each.sort == sort and each.what not in without
+            if applies and fnmatchcase(where, each.where):
+                self._met[each] += 1
+                fault = each if self._met[each] == each.number else fault
+        if fault is not None:
+            self.struck.append(fault)
+        return fault
+
+    def _drawn(self, sort: str, where: str, number: int, without: set[str]) -> InjectedFault | None:
+        if len(self.struck) >= self.most:
+            return None
+        text = f"{self.seed} {sort} {where} {number}"
+        drawn = int.from_bytes(blake2b(text.encode(), digest_size=8).digest(), "big")
+        drawn, remainder = divmod(drawn, self.one_in[sort])
+        if remainder:
+            return None
+        fault_types = [
+            fault_type
+            for fault_type in FAULT_TYPES[sort]
+            if fault_type.is_drawn and fault_type.what not in without
+        ]
+        if not fault_types:
+            return None
+        drawn, choice = divmod(drawn, len(fault_types))
+        fault_type = fault_types[choice]
+        return InjectedFault(
+            sort,
+            where,
+            number,
+            fault_type.what,
+            fault_type.seconds[0 if self.is_brief else drawn % len(fault_type.seconds)],
+        )

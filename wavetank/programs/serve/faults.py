@@ -1,0 +1,348 @@
+"""Injects the faults that a session's clients experience into the simulated cluster.
+
+:class:`FaultSchedule` decides which faults occur; this module applies them. Each fault is a session
+action, so a replay includes it: a request tagged with its fault or its API server, a crash, or a
+restart. Durations are in simulated seconds.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator
+
+from attrs import define, evolve, field, frozen
+
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.json_text import json_text
+from wavetank.model.apiserver.options import flag_in, query_of
+from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.cluster.clients import FAULTS, SLOW, UNSTREAMED, Call, watches_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.servers import CrashServer, RestartServer
+from wavetank.model.cluster.work import Restart
+from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
+from wavetank.model.interface import Action
+from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.programs.serve.fault_schedule import (
+    CONTROLLERS,
+    FAULT_TYPES,
+    LEADER_LOSS,
+    READS,
+    WATCH,
+    WRITES,
+    FaultSchedule,
+    FaultType,
+    InjectedFault,
+)
+from wavetank.programs.serve.fault_schedule import inapplicable_faults as inapplicable_faults
+from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session
+
+OPERATOR_ONLY_FAULTS = ("killed", "elsewhere")
+"""Fault types that apply only to an operator whose process wavetank controls."""
+
+MERGE_PATCH = "application/merge-patch+json"
+
+OTHER_CLIENT = "another-client"
+"""The name of the client whose write causes a conflict."""
+
+_TOUCH_ANNOTATION = "kopf.zalando.org/touched-by-wavetank"
+"""kopf does not call update handlers for a change under this prefix."""
+
+_CRD_PATH = "/apis/apiextensions.k8s.io/"
+_LEASE_PATH = "/apis/coordination.k8s.io/"
+
+_SERVE_ONE_IN = {READS: 8, WRITES: 8, WATCH: 8, CONTROLLERS: 32}
+_RECOVERY_DELAY_S = 120
+"""Seconds after which a crashed component is restarted."""
+
+
+def request_shape(method: str, target: str) -> str:
+    """Return a request's method and path without its variable parts: ``GET /api/v1/pods?watch``."""
+    path, _, text = target.partition("?")
+    query = query_of(text) if method == "GET" else {}
+    version = query.get("resourceVersion", "")
+    parameters = ["watch"] if flag_in(query, "watch") else []
+    parameters += [f"resourceVersion={'0' if version == '0' else 'N'}"] if version else []
+    return f"{method} {path}{'?' if parameters else ''}{'&'.join(parameters)}"
+
+
+def touch_object(
+    session: Session, target: str, admit: Callable[[Call], Call] = lambda call: call
+) -> None:
+    """Let another client modify the object at ``target``, as happens before any real conflict.
+
+    An annotation is added and removed again, so only the resourceVersion changes. ``admit`` adds
+    the responses of webhooks.
+    """
+    parsed = take_apart(path := target.partition("?")[0])
+    if parsed is not None and len(parsed.within) > 2:
+        path = path.rpartition("/")[0]  # a subresource
+    for value in ("true", None):
+        body = json_text({"metadata": {"annotations": {_TOUCH_ANNOTATION: value}}})
+        call = Call(OTHER_CLIENT, "PATCH", path, content_type=MERGE_PATCH, body=body)
+        session.answered(admit(call))
+
+
+def apply_fault(call: Call, odd: InjectedFault | None) -> Call:
+    """Return the request with the fault applied."""
+    if odd is None:
+        return call
+    if odd.what == "stale":
+        return evolve(call, server=lagging_server(odd.seconds))
+    return evolve(call, fault=odd.what) if odd.what in (*FAULTS, SLOW, UNSTREAMED) else call
+
+
+def lagging_server(seconds: float) -> str:
+    """Return the name of the API server that lags by ``seconds``."""
+    return f"api-{2 + SPARE_SERVER_LAGS.index(int(seconds))}"
+
+
+def absent_components(plane: ControlPlane) -> list[str]:
+    """Return the faults that would crash a component that the cluster does not have."""
+    exists = {
+        "node": any(kubelet_of(node) in plane.processes for node in plane.nodes[:1]),
+        "collector": GARBAGE_COLLECTOR.name in plane.processes,
+    }
+    return [what for what in exists if not exists[what]]
+
+
+def crash_component(session: Session, what: str) -> tuple[Action, ...]:
+    """Crash a node, the garbage collector or the API server. Return the actions that restore it."""
+    plane = session.plane
+    steps: dict[str, tuple[tuple[Action, ...], tuple[Action, ...]]] = {
+        "node": (
+            tuple(CrashNode(node) for node in plane.nodes[:1]),
+            tuple(Restart(kubelet_of(node)) for node in plane.nodes[:1]),
+        ),
+        "collector": ((Crash(GARBAGE_COLLECTOR.name),), (Restart(GARBAGE_COLLECTOR.name),)),
+        "server": (tuple(_server_restart_actions(plane)), ()),
+    }
+    crashes, recovery = steps[what]
+    if what == "server":
+        for watch in watches_of(plane):
+            session.hang_up(watch)
+    for action in crashes:
+        session.take(action)
+    return recovery
+
+
+def _server_restart_actions(plane: ControlPlane) -> Iterator[Action]:
+    """Yield the actions that crash and restart the API server that all clients use."""
+    name = next(iter(plane.servers))
+    yield CrashServer(name)
+    yield RestartServer(name)
+
+
+@define
+class FaultInjector:
+    """The fault injector of a served session.
+
+    - ``session``, ``fate``: the session and its fault schedule.
+    - ``late``: the delay of the response to the last request, in seconds.
+    - ``mends``: pending recovery actions, each with its due time.
+    - ``client``: the only client that gets faults, or "" for all. Its start-up is spared: faults
+      begin with the first write after its first request, and never affect CRDs.
+    - ``requests``, ``eligible``: the number of requests, and of events that could have got a
+      fault, by category.
+    """
+
+    session: Session
+    fate: FaultSchedule
+    late: float = 0
+    mends: list[tuple[int, Action]] = field(factory=list)
+    _held: dict[str, float] = field(factory=dict)
+    _next: dict[str, InjectedFault | None] = field(factory=dict)
+    client: str = field(default="", kw_only=True)
+    requests: int = field(default=0, init=False)
+    eligible: Counter[str] = field(factory=Counter, init=False)
+    _spared_watches: set[str] = field(factory=set, init=False)
+    _is_selected: bool = field(default=True, init=False)
+    _has_connected: bool = field(default=False, init=False)
+    _has_started: bool = field(default=False, init=False)
+
+    def begin(self, user_agent: str) -> None:
+        """Note who sends the next request. ``rest.AddUserAgent`` appends a name after a slash."""
+        names = (user_agent.split("/")[0].split(" ")[0], user_agent.rpartition("/")[2])
+        self._is_selected = not self.client or self.client in names
+
+    def opened(self, watch: str) -> None:
+        """Note that the last request has opened a watch."""
+        self._held.pop(watch, None)  # an earlier watch had this name
+        self._next.pop(watch, None)
+        (self._spared_watches.discard if self._is_selected else self._spared_watches.add)(watch)
+
+    def _draw(self, sort: str, where: str, without: Collection[str] = ()) -> InjectedFault | None:
+        if self.client and (not self._has_started or _CRD_PATH in where):
+            return None
+        self.eligible[sort] += 1
+        return self.fate.of(sort, where, without)
+
+    def alter(self, call: Call) -> Call:
+        """Return a client's request as it reaches the API server, with any fault applied."""
+        sort = READS if call.method == "GET" else WRITES
+        shape = request_shape(call.method, call.path)
+        self.requests += 1
+        self._has_connected |= self._is_selected
+        self._has_started |= self._has_connected and sort == WRITES and _LEASE_PATH not in shape
+        where, without = f"{self.client or call.client} {shape}", tuple(inapplicable_faults(shape))
+        fault = self._draw(sort, where, without) if self._is_selected else None
+        self.late = fault.seconds if fault is not None and fault.what == SLOW else 0
+        if fault is not None and fault.what == "conflict":
+            touch_object(self.session, call.path)
+        self.session.loses_leader = fault is not None and fault.what == LEADER_LOSS.what
+        return apply_fault(call, fault)
+
+    def turn(self) -> None:
+        """Possibly crash a component just before the controllers run."""
+        without = ("late", *absent_components(self.session.plane))
+        fault = self._draw(CONTROLLERS, "", without) if self._is_selected else None
+        if fault is not None:
+            until = self.session.now + _RECOVERY_DELAY_S
+            self.mends += [(until, action) for action in crash_component(self.session, fault.what)]
+
+    def mend(self) -> None:
+        """Run the recovery actions that are due."""
+        due = [action for when, action in self.mends if when <= self.session.now]
+        self.mends = [each for each in self.mends if each[0] > self.session.now]
+        for action in due:
+            self.session.take(action)
+
+    def of_events(self, watch: str) -> str | None:
+        """Return the fault for pending events: "", ``doubled``, ``dropped``, or None if delayed."""
+        if watch in self._spared_watches:
+            return ""
+        if watch not in self._next:
+            path = watches_of(self.session.plane)[watch].request.path
+            fault = self._next[watch] = self._draw(WATCH, f"{watch} {path}")
+            if fault is not None and fault.what == "late":
+                self._held[watch] = self.session.now + fault.seconds
+        if self._held.get(watch, 0) > self.session.now:
+            return None
+        self._held.pop(watch, None)
+        fault = self._next.pop(watch)
+        return "" if fault is None or fault.what == "late" else fault.what
+
+    @property
+    def waits(self) -> bool:
+        """Whether a recovery action or a delayed delivery is still pending."""
+        return bool(self.mends or self._held)
+
+    def coverage(self) -> FaultCoverage:
+        """Return how many requests and watch deliveries could have got a fault, and did."""
+        hit, eligible = Counter(each.sort for each in self.fate.struck), self.eligible
+        return FaultCoverage(
+            self.requests,
+            eligible[READS] + eligible[WRITES],
+            hit[READS] + hit[WRITES],
+            eligible[WATCH],
+            hit[WATCH],
+            hit[CONTROLLERS],
+        )
+
+
+@frozen
+class FaultCoverage:
+    """What the faults of a session covered.
+
+    - ``requests``, ``eligible``, ``hit``: all requests, those that could get a fault, and did.
+    - ``deliveries``, ``deliveries_hit``: the last two counts for deliveries of watch events.
+    - ``crashes``: the number of crashed components.
+    """
+
+    requests: int = 0
+    eligible: int = 0
+    hit: int = 0
+    deliveries: int = 0
+    deliveries_hit: int = 0
+    crashes: int = 0
+
+    def __str__(self) -> str:
+        return (
+            f"faults hit {self.hit:,} of {format_count(self.eligible, 'eligible request')} "
+            f"({self.requests:,} in all) and {self.deliveries_hit:,} of {self.deliveries:,} watch "
+            f"deliveries, and crashed {format_count(self.crashes, 'component')}"
+        )
+
+
+@frozen
+class FaultOptions:
+    """The user's fault injection options.
+
+    - ``seed``: the seed for random faults, or None for no random faults.
+    - ``given``: specific faults to inject instead.
+    - ``without``: the names of fault types that are never drawn.
+    - ``client``: the name in the ``User-Agent`` of the only client that gets faults, or "".
+    """
+
+    seed: int | None = None
+    given: tuple[InjectedFault, ...] = ()
+    without: Collection[str] = ()
+    client: str = ""
+
+    def fate(self, *, is_replicated: bool = False) -> FaultSchedule | None:
+        """Return the fault schedule for these options, or None if no faults are requested.
+
+        ``is_replicated`` says whether etcd has a leader. Raises ``BadInput`` if a leader fault is
+        requested and it has none.
+        """
+        if self.seed is None and not self.given:
+            return None
+        without = (*OPERATOR_ONLY_FAULTS, *self.without)
+        if not is_replicated:
+            if any(each.what == LEADER_LOSS.what for each in self.given):
+                raise BadInput(
+                    "--fault leader needs a replicated etcd, but this model has a single store; "
+                    "add --model full"
+                )
+            without = (*without, LEADER_LOSS.what)
+        return FaultSchedule(
+            self.seed or 0,
+            None if self.seed is not None and not self.given else self.given,
+            without=without,
+            one_in=_SERVE_ONE_IN,
+            most=float("inf"),
+            is_brief=bool(self.client),  # the other clients wait for it, in real time
+        )
+
+
+def _fault_types_by_name(*sorts: str) -> dict[str, tuple[str, FaultType]]:
+    """Return the available fault types by name. If a name repeats, the earliest category wins."""
+    return {
+        way.what: (sort, way)
+        for sort in reversed(sorts)
+        for way in FAULT_TYPES[sort]
+        if way.what not in OPERATOR_ONLY_FAULTS and (sort, way.what) != (CONTROLLERS, "late")
+    }
+
+
+def validate_fault_names(names: Iterable[str]) -> tuple[str, ...]:
+    """Return the names as a tuple. Raises ``BadInput`` for an unknown fault type."""
+    known = _fault_types_by_name(WRITES, READS, WATCH, CONTROLLERS)
+    for name in names:
+        if name not in known:
+            raise BadInput(_unknown_fault_message("--without", name, known))
+    return tuple(names)
+
+
+def _unknown_fault_message(option: str, name: str, known: Iterable[str]) -> str:
+    name = truncate_name(name)
+    choices = ", ".join(sorted(known))
+    return f"{option} {name}: unknown fault{did_you_mean(name, known)}; choose from: {choices}"
+
+
+def parse_fault(text: str) -> InjectedFault:
+    """Parse a fault such as ``lost@2:POST */pods`` (the second match). Raises ``BadInput``."""
+    head, _, shape = text.partition(":")
+    name, _, number = head.partition("@")
+    sorts = (READS, WRITES) if "GET" in shape else (WRITES, READS)
+    fault_types = _fault_types_by_name(*sorts, WATCH, CONTROLLERS)
+    if name not in fault_types:
+        raise BadInput(_unknown_fault_message("--fault", name, fault_types))
+    if number and not (number.isdecimal() and 0 < int(number) < 10**9):
+        raise BadInput(f"--fault {truncate_name(text)}: expected a positive integer after the @")
+    sort, fault_type = fault_types[name]
+    return InjectedFault(
+        sort, f"*{shape}*" if shape else "*", int(number or 1), name, fault_type.seconds[0]
+    )

@@ -1,0 +1,172 @@
+"""Objects of a complete cluster that are written only when needed, and its run-time notices.
+
+Events and the default roles are stored just before a client could first see them, so sessions that
+never look do not pay. Each write is a request by the client ``SYSTEM``, and thus part of the trace.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache
+from typing import Any
+from urllib.parse import unquote
+
+from attrs import evolve
+
+from wavetank.model.api.json_text import json_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.rendering import HttpResponse
+from wavetank.model.assembled.served_cluster import bootstrap_objects
+from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.events import REPORTED, reports_of
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Observation
+from wavetank.programs.serve.container_outputs import ContainerOutputs
+from wavetank.programs.serve.event_recorder import EVENT_TTL_S, MAX_EVENTS, EventRecorder
+from wavetank.programs.serve.unenforced import uncalled_webhooks, unenforced
+
+SYSTEM = "wavetank/system"
+"""The client name of these writes. No real client's name has a slash."""
+
+_BOOTSTRAPPED = {
+    "clusterroles": "ClusterRole",
+    "clusterrolebindings": "ClusterRoleBinding",
+    "roles": "Role",
+    "rolebindings": "RoleBinding",
+    "priorityclasses": "PriorityClass",
+}
+_LAZY_PATH = re.compile(
+    r"(/api/v1|/apis/(?:events|rbac\.authorization|scheduling)\.k8s\.io/v1)"
+    rf"(?:/namespaces/([^/]+))?/(events|{'|'.join(_BOOTSTRAPPED)})(?:/([^/?]*))?(?:\?|$)"
+)
+_DROPPED_FIELD = re.compile(r'field \\"(\S+)\\" (needs the feature gate \w+, which is off)')
+
+
+@cache
+def _bootstrap_objects(plural: str) -> tuple[dict[str, Any], ...]:
+    return tuple(bootstrap_objects(_BOOTSTRAPPED[plural]))
+
+
+class OnDemand:
+    """The on-demand writers of one session. ``send`` performs a request and returns its code.
+
+    ``notices`` holds what has been reported as stored but not enforced, or as assumed.
+    """
+
+    def __init__(self, plane: ControlPlane, send: Callable[[Call], int]) -> None:
+        self._send = send
+        self._rules = plane.admission.rules if plane.admission else None
+        self._events, self._outputs = EventRecorder(), ContainerOutputs()
+        self._bootstrapped: set[tuple[str, str, str]] = set()
+        self._event_times: dict[str, int] = {}
+        self._are_events_watched = self._pods_changed = False
+        self._has_controllers = any(name.endswith("-controller") for name in plane.names)
+        self.notices: list[str] = []
+        for obj in plane.config.objects:
+            self._notice(self._unenforced(obj, None))
+
+    def observe(self, observations: Iterable[Observation], plane: ControlPlane) -> None:
+        """Take note of a step's observations."""
+        for seen in observations:
+            if type(seen) not in REPORTED:
+                continue
+            for report in reports_of(seen, plane):
+                self._events.record(report, plane.clock)
+            if not isinstance(seen, ApiEvent):
+                continue
+            if seen.kind == Pod.kind:
+                self._pods_changed = True
+                was = seen.before and seen.before.status.phase
+                if was == "Pending" and seen.obj.status.phase in ("Running", "Succeeded"):
+                    self._outputs.add(seen.obj, plane)
+            elif seen.kind == "Event":
+                self._event_times.pop(seen.key, None)
+                if seen.verb != "deleted":
+                    self._event_times[seen.key] = plane.clock
+            elif (seen.kind, seen.verb) == ("Namespace", "deleted"):
+                self._events.forget_namespace(seen.key)
+
+    def prepare(self, call: Call) -> None:
+        """Store the objects that a client's request may see or conflict with."""
+        found = _LAZY_PATH.match(call.path)
+        if found is None:
+            return
+        root, namespace, plural, name = found.groups("")
+        if plural != "events":
+            self._bootstrap(root, namespace, plural, unquote(name) or _name_in(call))
+        elif call.method in ("GET", "DELETE"):
+            self._are_events_watched |= "watch=" in call.path
+            self._events.flush(self._write)
+
+    def _bootstrap(self, root: str, namespace: str, plural: str, name: str | None) -> None:
+        for data in _bootstrap_objects(plural):
+            home, own = data["metadata"].get("namespace", ""), data["metadata"]["name"]
+            is_wanted = namespace in ("", home) and name in (None, own)
+            if is_wanted and (plural, home, own) not in self._bootstrapped:
+                self._bootstrapped.add((plural, home, own))
+                scope = f"{root}/namespaces/{home}" if home else root
+                self._write("kube-apiserver", "POST", f"{scope}/{plural}", data)
+
+    def with_notices(
+        self, response: HttpResponse, observations: Iterable[Observation]
+    ) -> HttpResponse:
+        """Return the response to a write with a warning for each notice that is new."""
+        warning = response.headers.get("Warning", "")
+        dropped = _DROPPED_FIELD.findall(warning) if warning else ()
+        self._notice(f"{field} was dropped: it {why}" for field, why in dropped)
+        new = self._notice(
+            message
+            for seen in observations
+            if isinstance(seen, ApiEvent) and seen.verb != "deleted"
+            for message in self._unenforced(seen.obj, seen.before)
+        )
+        if not new:
+            return response
+        added = (f"299 - {json.dumps(f'wavetank: {each}')}" for each in new)
+        warning = ", ".join(filter(None, (warning, *added)))
+        return evolve(response, headers=response.headers.set("Warning", warning))
+
+    def follow_up(self, plane: ControlPlane) -> None:
+        """After the controllers have run, write what pods and open watches are waiting for."""
+        if self._outputs and self._pods_changed:
+            self._pods_changed = False
+            for path, body, message in self._outputs.needed(plane):
+                if self._write("wavetank", "POST", path, body) == 201:
+                    self._notice((message,))
+        if self._are_events_watched:
+            self._events.flush(self._write)
+        self._expire_events(plane.clock)
+
+    def _expire_events(self, now: int) -> None:
+        """Delete expired Events. The latest stay, as a simulated hour can pass in a second."""
+        times = self._event_times
+        while len(times) > MAX_EVENTS and times[key := next(iter(times))] <= now - EVENT_TTL_S:
+            del times[key]
+            namespace, _, name = key.partition("/")
+            self._send(Call(SYSTEM, "DELETE", f"/api/v1/namespaces/{namespace}/events/{name}"))
+
+    def _unenforced(self, obj: Any, before: Any) -> Iterator[str]:
+        yield from unenforced(obj, before, self._rules)
+        if self._has_controllers:
+            yield from uncalled_webhooks(obj)
+
+    def _notice(self, messages: Iterable[str]) -> list[str]:
+        new = [each for each in dict.fromkeys(messages) if each not in self.notices]
+        self.notices += new
+        return new
+
+    def _write(self, manager: str, method: str, path: str, body: dict[str, Any]) -> int:
+        type = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        target = f"{path}?fieldManager={manager}"
+        return self._send(Call(SYSTEM, method, target, content_type=type, body=json.dumps(body)))
+
+
+def _name_in(call: Call) -> str | None:
+    """Return the name of the object that a request creates, or None for a whole collection."""
+    if call.method != "POST":
+        return None
+    metadata = (json_object(call.body) or {}).get("metadata")
+    return str(metadata.get("name")) if isinstance(metadata, dict) else ""

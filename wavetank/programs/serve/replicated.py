@@ -1,0 +1,124 @@
+"""A session backed by a replicated etcd, in which a request takes several steps to complete.
+
+The rules of :class:`Session` apply. This is a separate module because Raft is slow to import and
+most served clusters use a single store.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.assembled.full import ConnectApiServer, ElectFirst, TimeOutWrite, WorkOff
+from wavetank.model.assembled.full_state import FullConfig
+from wavetank.model.cluster.clients import Call
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.work import ReceiveAnswer
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.quiet import Replicate, replication
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Observation
+from wavetank.model.raft.group.clocks import TimeOut
+from wavetank.model.raft.group.crashes import Crash, Restart
+from wavetank.model.raft.node import Role
+from wavetank.model.sorts import Index, MemberId, ProcessName
+from wavetank.programs.serve.session import Session
+
+MAX_LEADERS = 10_000
+"""Maximum number of etcd leaders in one session."""
+
+
+class ReplicatedSession(Session):
+    """A served cluster whose etcd is a Raft group."""
+
+    LAYER = "served-full"
+
+    def __init__(self, config: KubeConfig, **options: Any) -> None:
+        raft = FullConfig().raft
+        faults = FrozenMap({**raft.faults, "crash": MAX_LEADERS})
+        raft = evolve(raft, terms=MAX_LEADERS, faults=faults)
+        super().__init__(FullConfig(config, raft), **options)
+        self._lost = 0
+        self.act(ElectFirst(MemberId(1)))
+
+    @property
+    def plane(self) -> ControlPlane:
+        """The current control plane state, without etcd."""
+        world: Any = self.run.world
+        plane: ControlPlane = world.plane
+        return plane
+
+    def answered(self, call: Call) -> Iterator[Observation]:
+        """Run a request until etcd responds or the API server times out; yield the observations."""
+        leader = self._leader() if self.loses_leader else None
+        if leader is None:
+            yield from self.act(call)
+            yield from self._awaited()
+            return
+        other = next(each for each in self._etcd.group.config.founders().voters if each != leader)
+        self._connect_to(other)
+        last = self._etcd.group.running(other).log.last_index
+        yield from self.act(call)
+        self._crash(leader, other, last)
+        yield from self._awaited()
+        self._elect(other, leader)
+
+    def _awaited(self) -> Iterator[Observation]:
+        """Step until the client has its response, and yield the observations."""
+        while self.plane.processes[CLIENTS].running:
+            before = self.run.world
+            for action in (Replicate(), ReceiveAnswer(CLIENTS)):
+                if self.run.layer.why_not(self.run.world, action) is None:
+                    yield from self.act(action)
+            if self.run.world is before:
+                yield from self.act(TimeOutWrite(CLIENTS))
+
+    def catch_up(self, process: ProcessName) -> None:
+        """Run a process until it is idle. Each of its writes is replicated through etcd."""
+        self.take(WorkOff(process))
+
+    # -- Leader loss ------------------------------------------------------------------------------
+
+    @property
+    def _etcd(self) -> EtcdWorld:
+        world: Any = self.run.world
+        etcd: EtcdWorld = world.etcd
+        return etcd
+
+    def _leader(self) -> MemberId | None:
+        """Return the current etcd leader, or None if there is none."""
+        group = self._etcd.group
+        nodes = {member: group.node(member) for member in group.ids}
+        leading = (member for member, node in nodes.items() if node and node.role is Role.LEADER)
+        return next(leading, None)
+
+    def _connect_to(self, other: MemberId) -> None:
+        """Connect the API servers to a surviving member, where the request will time out."""
+        for name in self.plane.servers:
+            self.take(ConnectApiServer(name, other))
+        self.take(Replicate())
+
+    def _crash(self, leader: MemberId, other: MemberId, last: Index) -> None:
+        """Crash the leader, alternately before and after it has replicated the request.
+
+        The first crash loses the request. At the second, ``other`` has it in its log, so it still
+        takes effect. ``last`` is the last log index before the request.
+        """
+        self._lost += 1
+        if self._lost % 2 == 0:
+            steps = replication(self._etcd)
+            with suppress(StopIteration):
+                action = next(steps)
+                while self._etcd.group.running(other).log.last_index == last:
+                    self.act(action)
+                    action = steps.send(self._etcd)
+        self.act(Crash(leader, "everything"))
+
+    def _elect(self, other: MemberId, lost: MemberId) -> None:
+        """Elect ``other`` and restart the crashed leader."""
+        for action in (TimeOut(other), Replicate(), Restart(lost), Replicate()):
+            self.take(action)

@@ -1,0 +1,492 @@
+"""A session: a simulated cluster that real clients use, and the trace of their requests.
+
+It has no clock and does no I/O except to save traces. The caller owns the connections and decides
+when the controllers run and time advances. Every event is an action in one run, and the invariants
+are checked after each. The first violation of each invariant is kept as a trace, and the session
+continues.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from itertools import chain
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from attrs import asdict, evolve, field, frozen
+
+from wavetank.core.extensions import invariants_for, loaded_extensions
+from wavetank.core.models import is_extended, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_failures import EVERY_STEP_ENDS
+from wavetank.core.traces.record import build_trace, describe_provenance
+from wavetank.core.traces.saving import save_traces
+from wavetank.core.traces.secrets import redact_trace
+from wavetank.core.traces.trace import Trace
+from wavetank.invariants.applicability import applicable_to
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import Kind
+from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.json_text import json_text
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.apiserver.watch_cache import EVERYTHING, streams_of
+from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.cluster.clients import (
+    Bookmark,
+    Call,
+    Deliver,
+    Delivered,
+    HangUp,
+    Responded,
+    WatchOpened,
+    has_events,
+    watches_of,
+)
+from wavetank.model.cluster.clock import PassTime, PassUntilDue
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.servers import Compact, ServerReceives
+from wavetank.model.cluster.work import CatchUp, Relist
+from wavetank.model.controllers.job.time_to_live import TIME_TO_LIVE
+from wavetank.model.controllers.node_lifecycle import MONITOR
+from wavetank.model.controllers.pod_garbage import SWEEP
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Model, NotEnabled, Observation, Row, Transition
+from wavetank.model.kubelet.kubelet import HEARTBEAT
+from wavetank.model.kubelet.probing import is_before_its_probes
+from wavetank.model.machines.machine import Machine
+from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.programs.serve.action_log import BATCH, ActionLog
+from wavetank.programs.serve.fault_schedule import InjectedFault
+from wavetank.programs.serve.idle_controllers import MAY_LAG, idle_for
+from wavetank.programs.serve.on_demand import OnDemand
+
+if TYPE_CHECKING:
+    from wavetank.model.assembled.full_state import FullConfig
+
+MAX_SETTLE_ROUNDS = 100
+"""Maximum number of catch-up rounds. Two controllers that undo each other never settle."""
+
+
+def informers_to_relist(plane: ControlPlane) -> tuple[str, ...]:
+    """Return the informers that must relist because their watch is closed or too far behind."""
+    caches = {name: plane.cache_for(name) for name in plane.names}
+    lost = []
+    for stream, informers in plane.informers.items():
+        for name, informer in informers.items():
+            cache = caches[name]
+            if cache is not None and (
+                not informer.connected or cache.is_too_old(stream, informer.position)
+            ):
+                lost.append(f"{name}/{stream}")
+    return tuple(lost)
+
+
+def affected_processes(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
+    """Return the processes that may have work, given that all were idle at revision ``told``.
+
+    Only API writes may have happened since then. A negative ``told`` means that anything may have
+    changed.
+    """
+    if told < 0 or plane.etcd is not None:
+        return plane.names
+    informers = plane.informers
+    watching: set[ProcessName] = set()
+    for event in plane.store.events_after(told):
+        obj = event.current.value
+        idle = idle_for(obj, plane.cache_for(CLIENTS)) if isinstance(obj, Pod) else None
+        watching.update(informers.get(EVERYTHING, ()))
+        for stream in streams_of(obj):
+            watchers = informers.get(stream, ())
+            watching.update(set(watchers) - idle if idle else watchers)
+    return [
+        name
+        for name, process in ((name, plane.processes[name]) for name in plane.names)
+        if name in watching or process.queue or process.running or process.candidacy is not None
+    ]
+
+
+class _ObservedRun(Run[ControlPlane]):
+    """A run that keeps the observations of its last step in ``seen``.
+
+    It keeps processing a step after a violation, so that ghost variables miss nothing. ``cuts``
+    holds a copy of the run for each small step that violated an invariant for the first time.
+    """
+
+    __slots__ = ("_violated", "cuts", "seen")
+
+    def __init__(self, layer: Model[ControlPlane], config: Any, checker: Checker[Any]) -> None:
+        self.seen: tuple[Observation, ...] = ()
+        self.cuts: list[Run[ControlPlane]] = []
+        self._violated: set[str] = set()
+        super().__init__(layer, config, checker)
+
+    def _read(self, action: Action, transition: Transition[ControlPlane]) -> Any:
+        self.seen = (*self.seen, *transition.observed)
+        if findings := super()._read(action, transition):
+            names = {each.invariant.name for each in findings}
+            if not names <= self._violated:
+                self._violated |= names
+                self.cuts.append(Run.resume(self))
+        return ()
+
+
+@frozen
+class SessionViolation:
+    """An invariant violation in a session.
+
+    - ``words``: the invariant's name and the evidence.
+    - ``path``: the saved trace file, or None if it was not saved.
+    - ``trace``: the session up to the violation.
+    """
+
+    words: str
+    path: Path | None
+    trace: Trace = field(repr=False)
+
+
+class Session:
+    """A served cluster whose etcd is a single store.
+
+    - ``run``: the underlying run, with the current state.
+    - ``broken``: the violations so far. ``on_broken`` is called with each as it occurs.
+    - ``unchecked``: the invariants that are left out because a component is switched off.
+    - ``seen``: the observations made while the last request was handled.
+    - ``alter``: a hook that may modify each request before it reaches the API server.
+    - ``lags``: whether the spare API servers lag behind etcd.
+    - ``frozen``: for a spare API server, the revision at which it stays instead of its usual lag.
+    - ``loses_leader``: whether a replicated etcd loses its leader during the next request.
+    - ``struck``, ``fault_client``: the faults so far and their only client, for the trace.
+    - ``earlier``: if set, it takes the older actions over from ``run``.
+    """
+
+    LAYER = "served"
+    """The name of the model that the session runs."""
+
+    def __init__(
+        self,
+        config: KubeConfig | FullConfig,
+        *,
+        folder: Path | None = None,
+        on_broken: Callable[[SessionViolation], None] = lambda broken: None,
+    ) -> None:
+        layer = layer_named(self.LAYER)
+        known = [each for each in invariants_for(layer) if each.kind is not Kind.SOMETIMES]
+        checked = applicable_to(known, config)
+        self.unchecked = tuple(each.name for each in known if each not in checked)
+        self.run = _ObservedRun(layer, config, Checker.of(layer, checked))
+        self.broken: list[SessionViolation] = []
+        self.seen: tuple[Observation, ...] = ()
+        self._machines: FrozenMap[NodeName, Machine] = FrozenMap()
+        self._unprobed: set[NodeName] = set()
+        self._folder, self._on_broken = folder, on_broken
+        self.alter: Callable[[Call], Call] = lambda call: call
+        self.lags = True
+        self.frozen: dict[str, int] = {}
+        self.loses_leader = False
+        self.struck: Sequence[InjectedFault] = ()
+        self.fault_client = ""
+        self.earlier: ActionLog | None = None
+        self._told = -1
+        self._past: deque[tuple[int, int]] = deque()
+        self._holds_jobs = False
+        is_complete = self.plane.config.complete
+        self._on_demand = OnDemand(self.plane, self._system_call) if is_complete else None
+        self._spare = tuple(self.plane.servers)[self.plane.config.api_servers :]
+
+    @property
+    def plane(self) -> ControlPlane:
+        """The current control plane state."""
+        return self.run.world
+
+    @property
+    def now(self) -> int:
+        """The API servers' clock, in seconds since the Unix epoch."""
+        return self.plane.clock
+
+    @property
+    def steps(self) -> int:
+        """The number of actions so far."""
+        return len(self.earlier or ()) + len(self.run.actions)
+
+    def actions(self) -> Iterable[Action]:
+        """Return all actions so far."""
+        return chain(self.earlier or (), self.run.actions)
+
+    @property
+    def waits(self) -> bool:
+        """Whether a component is waiting on a timer, such as a deadline or a retry.
+
+        Heartbeats and the periodic checks on them recur forever and do not count.
+        """
+        return bool(self._unprobed) or any(
+            key not in (HEARTBEAT, MONITOR, SWEEP)
+            for process in self.plane.processes.values()
+            for _, key in process.later
+        )
+
+    @property
+    def notices(self) -> tuple[str, ...]:
+        """What the cluster has stored but does not enforce, and what it has assumed."""
+        return () if self._on_demand is None else tuple(self._on_demand.notices)
+
+    @property
+    def has_created_expiring_job(self) -> bool:
+        """Whether the last request created a Job with ``ttlSecondsAfterFinished``."""
+        return self._on_demand is not None and any(
+            isinstance(each, ApiEvent)
+            and (each.kind, each.verb) == ("Job", "created")
+            and each.obj.spec.ttl_seconds_after_finished is not None
+            for each in self.seen
+        )
+
+    def hold_jobs(self) -> None:
+        """Pause the controller that deletes finished Jobs."""
+        self._holds_jobs = True
+
+    def release_jobs(self) -> None:
+        """Resume the controller that deletes finished Jobs."""
+        self._holds_jobs, self._told = False, -1
+
+    def definitions(self) -> tuple[CustomResourceDefinition, ...]:
+        """Return the CustomResourceDefinitions that currently exist."""
+        return self.plane.objects(CustomResourceDefinition.kind)
+
+    def call(self, call: Call) -> HttpResponse | str:
+        """Handle a client's request. Return the response or, for a watch, the watch's name."""
+        if self._on_demand is not None:
+            self._on_demand.prepare(call)
+        call = self.alter(call)
+        if call.server in self._spare:
+            self._follow_late(call.server)
+        self.seen = tuple(self.answered(call))
+        if call.method != "GET":
+            self.catch_up(CLIENTS)  # the API server follows etcd even when nothing else runs
+        for seen in self.seen:
+            if isinstance(seen, Responded):
+                if self._on_demand is None or call.method == "GET":
+                    return seen.response
+                return self._on_demand.with_notices(seen.response, self.seen)
+            if isinstance(seen, WatchOpened):
+                return seen.watch
+        return failure(500, "internal error in the simulated API server", "InternalError")
+
+    def _system_call(self, call: Call) -> int:
+        """Perform a write of the cluster's own, without faults, and return its status code."""
+        loses_leader, self.loses_leader = self.loses_leader, False
+        codes = [each.response.code for each in self.answered(call) if isinstance(each, Responded)]
+        self.catch_up(CLIENTS)
+        self.loses_leader = loses_leader
+        return codes[0] if codes else 500
+
+    def answered(self, call: Call) -> Iterable[Observation]:
+        """Run a request to completion and return the observations."""
+        return self.act(call)
+
+    def has_events(self, watch: str) -> bool:
+        """Return whether a watch has events to deliver."""
+        return watch in watches_of(self.plane) and has_events(self.plane, watch)
+
+    def deliver(self, watch: str, *, twice: bool = False) -> tuple[WatchEvent, ...]:
+        """Deliver and return a watch's pending events. With ``twice``, each is duplicated."""
+        if not self.has_events(watch):
+            return ()
+        seen = self.act(Deliver(watch, twice))
+        return next((each.events for each in seen if isinstance(each, Delivered)), ())
+
+    def bookmark(self, watch: str) -> tuple[WatchEvent, ...]:
+        """Return a bookmark event for the watch, or nothing if it cannot be sent one."""
+        action = Bookmark(watch)
+        if self.run.layer.why_not(self.run.world, action) is not None:
+            return ()
+        return next((e.events for e in self.act(action) if isinstance(e, Delivered)), ())
+
+    def is_over(self, watch: str) -> bool:
+        """Return whether a watch has ended."""
+        found = watches_of(self.plane).get(watch)
+        return found is None or found.watch.is_over
+
+    def hang_up(self, watch: str) -> None:
+        """Close a watch if it is open."""
+        if watch in watches_of(self.plane):
+            self.act(HangUp(watch))
+
+    def settle(self) -> None:
+        """Run all components until they are idle, without advancing time."""
+        idle_at = self._told
+        for _ in range(MAX_SETTLE_ROUNDS):
+            plane = self.plane
+            revision = plane.store.revision
+            for name in affected_processes(plane, idle_at):
+                if name in MAY_LAG and not self.plane.is_watching(name, Pod.kind):
+                    self.take(Relist(f"{name}/{Pod.kind}"))
+                if not (self._holds_jobs and name == TIME_TO_LIVE.name):
+                    self.catch_up(name)
+            if idle_at < 0 or revision - idle_at > plane.config.watch_window:
+                for informer in informers_to_relist(self.plane):
+                    self.take(Relist(informer))
+            self._run_containers()
+            if self._on_demand is not None and self.plane.store.revision == revision:
+                self._on_demand.follow_up(self.plane)
+            if self.plane.store.revision == revision and self.plane.machines is plane.machines:
+                self._told = revision
+                break
+            idle_at = revision
+        self.compact()
+
+    def compact(self) -> None:
+        """Compact etcd's history if it has become long."""
+        if len(self.plane.store.history) > MAX_HISTORY_EVENTS:
+            self.take(Compact())
+
+    def _run_containers(self) -> None:
+        """Let containers stop, finish and become ready on the nodes that have changed."""
+        before, self._machines = self._machines, self.plane.machines
+        for node, machine in self._machines.items():
+            if machine is not before.get(node) or node in self._unprobed:
+                self._unprobed.discard(node)
+                for box in machine.pods.values():
+                    self.take(StopContainer(box.key))
+                    self.take(FinishContainer(box.key))
+                    pod = self.plane.object("Pod", box.key)
+                    if pod is not None and is_before_its_probes(pod, box, self.now):
+                        self._unprobed.add(node)
+                    else:
+                        self.take(BecomeReady(box.key))
+
+    def catch_up(self, process: ProcessName) -> None:
+        """Run a process until it is idle, with its API server up to date."""
+        self.take(CatchUp(process))
+
+    def until_due(self) -> None:
+        """Advance time to the next timer, then settle."""
+        self.act(PassUntilDue())
+        self.settle()
+
+    def pass_time(self, seconds: int) -> None:
+        """Advance time by ``seconds`` in one step, then settle."""
+        self.act(PassTime(seconds))
+        self.settle()
+
+    def trace(self) -> Trace:
+        """Return the whole session as a trace that can be replayed and shown without a
+        violation.
+        """
+        run = self.run
+        trace = Trace(
+            model=run.layer.name,
+            config=run.config,
+            actions=tuple(self.actions()),
+            invariant=EVERY_STEP_ENDS.name,
+            evidence=(),
+            verdict="held",
+            driver="serve",
+            made_by=describe_provenance(loaded_extensions() if is_extended(run.layer.name) else ()),
+        )
+        return self._signed(trace)
+
+    def _signed(self, trace: Trace) -> Trace:
+        """Remove Secret values, and add the injected faults so that clients can be rerun."""
+        trace = redact_trace(trace)
+        if not self.struck:
+            return trace
+        faults = json_text([asdict(each) for each in self.struck])
+        client = {"fault_client": self.fault_client} if self.fault_client else {}
+        return evolve(trace, made_by={**trace.made_by, "faults": faults, **client})
+
+    def take(self, action: Action) -> None:
+        """Perform an action if it is enabled."""
+        row = self.run.layer.rule_of(action)
+        if row is not None and row.why_not(self.run.world, action) is None:
+            self._step(row, action)
+
+    def act(self, action: Action) -> tuple[Observation, ...]:
+        """Perform an action and return its observations. Raises ``NotEnabled`` if it is
+        disabled.
+        """
+        row = self.run.layer.rule_of(action)
+        reason = self.run.layer.why_not(self.run.world, action)
+        if row is None or reason is not None:
+            raise NotEnabled(action, reason or "no such action")
+        return self._step(row, action)
+
+    def _step(self, row: Row[Any], action: Action) -> tuple[Observation, ...]:
+        run = self.run
+        moment, revision = self.now, self.plane.store.revision
+        if type(action) not in API_ONLY_ACTIONS:
+            self._told = -1
+        run.seen = ()
+        if run.take(row, action) or run.cuts:
+            for each in (*run.cuts, run):  # only the run itself has the finding for an exception
+                self._keep(each)
+            run.cuts = []
+            run.set_outcome((), run.calm)
+        if len(run.actions) >= BATCH and self.earlier is not None and self.earlier.add(run.actions):
+            run.roll_back(run.world, run.readings, 0)
+        seen = run.seen
+        if self._on_demand is not None:
+            self._on_demand.observe(seen, self.plane)
+        if self._spare and self.now > moment:
+            self._past.append((moment, revision))
+            for server in {each.server for each in watches_of(self.plane).values()} - {""}:
+                self._follow_late(server)
+        return seen
+
+    def _follow_late(self, server: str) -> None:
+        """Advance a spare API server's cache to etcd's state as of its lag.
+
+        This is done lazily, on a request to the server or a watch on it, since the lag is not
+        observable otherwise.
+        """
+        lag, past = SPARE_SERVER_LAGS[self._spare.index(server)], self._past
+        while len(past) > 1 and past[1][0] <= self.now - max(SPARE_SERVER_LAGS):
+            past.popleft()
+        visible = [revision for moment, revision in past if moment <= self.now - lag]
+        lagging = self.frozen.get(server, max(visible, default=0))
+        latest = lagging if self.lags else self.plane.store.revision
+        while (cache := self.plane.servers[server].cache) and cache.revision < latest:
+            self.act(ServerReceives(server))
+
+    def rest(self) -> None:
+        """Check the ``eventually`` invariants, assuming that clients send no more requests.
+
+        The recovery phase runs on a copy, so the session's state does not change.
+        """
+        resting = Run.resume(self.run)
+        if resting.settle():
+            self._keep(resting)
+
+    def _keep(self, run: Run[ControlPlane]) -> None:
+        """Save and report each of a run's violations, once per invariant."""
+        for finding in run.findings:
+            if all(each.trace.invariant != finding.invariant.name for each in self.broken):
+                self._report(run, finding)
+
+    def _report(self, run: Run[ControlPlane], finding: Finding) -> None:
+        alone = Run.resume(run)
+        alone.prepend(self.earlier or ())
+        alone.set_outcome((finding,), run.calm)
+        trace = build_trace(alone, None, "serve", None, digested=False)  # clients are waiting
+        trace = self._signed(trace)
+        evidence = "; ".join(trace.evidence)
+        message = f"{trace.invariant} is violated: {evidence}"
+        if run.calm is not None:
+            message = f"{trace.invariant} is not satisfied after the recovery phase: {evidence}"
+        broken = SessionViolation(message, save_traces((trace,), self._folder).paths[0], trace)
+        self.broken.append(broken)
+        self._on_broken(broken)
+
+
+API_ONLY_ACTIONS = (Call, Deliver, Bookmark, HangUp, CatchUp)
+"""Actions that can create work only for processes affected by an API change."""
+
+SPARE_SERVER_LAGS = (120, 600)
+"""The lag of each spare API server, in seconds."""
+
+MAX_HISTORY_EVENTS = 5_000
+"""Maximum number of events that etcd keeps before compacting to the current revision."""

@@ -1,0 +1,80 @@
+"""Converts responses to Table and PartialObjectMetadata formats.
+
+Models ``transformResponseObject`` (apiserver/pkg/endpoints/handlers/response.go). Input and output
+are JSON data. A Status is never converted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from wavetank.model.api.conversion import to_kept
+from wavetank.programs.serve.cells import Column
+from wavetank.programs.serve.negotiation import ResponseFormat
+
+Data = dict[str, Any]
+
+
+def _partial_metadata(data: Mapping[str, Any], version: str) -> Data:
+    head = {"kind": "PartialObjectMetadata", "apiVersion": f"meta.k8s.io/{version}"}
+    return head | {"metadata": data["metadata"]}
+
+
+def to_partial_metadata(data: Data, form: ResponseFormat) -> Data:
+    """Reduce an object or a list to its metadata."""
+    if "items" not in data:
+        return _partial_metadata(data, form.version)
+    head = {"kind": "PartialObjectMetadataList", "apiVersion": f"meta.k8s.io/{form.version}"}
+    items = [_partial_metadata(each, form.version) for each in data["items"]]
+    return head | {"metadata": data["metadata"], "items": items}
+
+
+def to_table(
+    data: Data,
+    form: ResponseFormat,
+    columns: Iterable[Column],
+    now: int,
+    include: str,
+    *,
+    headed: bool = True,
+) -> Data:
+    """Convert an object or a list to a Table.
+
+    - ``now``: the server's clock, in seconds.
+    - ``include``: how much of its object each row includes: ``Metadata``, ``Object`` or ``None``.
+    - ``headed``: whether to include the column definitions.
+    """
+    columns = tuple(columns)
+    items = data.get("items", [data])
+    list_meta = {key: data["metadata"][key] for key in _LIST_META_FIELDS if key in data["metadata"]}
+    kind, version = data["kind"].removesuffix("List"), data["apiVersion"]
+    rows = []
+    for each in items:
+        kept = to_kept({"kind": kind, "apiVersion": version, **each}, version)
+        row: Data = {"cells": [column.cell(kept, now) for column in columns]}
+        if include == "Object":
+            row["object"] = {"kind": kind, "apiVersion": version, **each}
+        elif include != "None":
+            row["object"] = _partial_metadata(each, form.version)
+        rows.append(row)
+    return {
+        "kind": "Table",
+        "apiVersion": f"meta.k8s.io/{form.version}",
+        "metadata": list_meta,
+        "columnDefinitions": [_column_definition(column) for column in columns] if headed else [],
+        "rows": rows,
+    }
+
+
+_LIST_META_FIELDS = ("resourceVersion", "continue", "remainingItemCount")
+
+
+def _column_definition(column: Column) -> Data:
+    return {
+        "name": column.name,
+        "type": column.type,
+        "format": column.format,
+        "description": column.description or column.name,
+        "priority": int(column.wide),
+    }

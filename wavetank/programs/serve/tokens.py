@@ -1,0 +1,172 @@
+"""Bearer tokens: issues them for the administrator and for service accounts, and checks them.
+
+Models TokenRequest (``pkg/registry/core/serviceaccount/storage/token.go``) and TokenReview. A token
+has the form and the claims of a service account JWT, but its signature is random: it is valid only
+in the server that issued it. Expiry follows the real clock, as the clients do.
+"""
+
+from __future__ import annotations
+
+import json
+import secrets
+from base64 import urlsafe_b64encode
+from collections.abc import Sequence
+from time import time
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.traces.tokens import TOKEN_PREFIX
+from wavetank.model.api.access import (
+    ADMINISTRATOR,
+    ANONYMOUS,
+    AUTHENTICATED,
+    UNAUTHENTICATED,
+    User,
+    service_account_user,
+)
+from wavetank.model.api.carried import text_of, within
+from wavetank.model.api.times import format_time
+from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.cluster.cluster import ControlPlane
+
+AUDIENCE = "https://kubernetes.default.svc.cluster.local"
+"""The issuer of tokens, and the audience that the API server accepts."""
+
+MIN_SECONDS, DEFAULT_SECONDS, MAX_SECONDS = 600, 3600, 2**32
+_BOUND_KINDS = ("Node", "Pod", "Secret")
+_UNAUTHORIZED = failure(401, "Unauthorized", "Unauthorized")
+
+
+@frozen
+class _Grant:
+    """What a token stands for.
+
+    - ``user``: its user, or None for the administrator.
+    - ``expires``: the real time at which it expires.
+    - ``bound``: the kind, key and UID of each object without which it is invalid.
+    """
+
+    user: User | None
+    audiences: tuple[str, ...]
+    expires: int
+    bound: tuple[tuple[str, str, str], ...] = ()
+
+
+class TokenIssuer:
+    """The tokens of one server.
+
+    With ``is_required``, a request without a token is anonymous and one with an unknown token is
+    refused. Otherwise both are an administrator's.
+    """
+
+    def __init__(self, *, is_required: bool = False) -> None:
+        self.is_required = is_required
+        self._grants: dict[str, _Grant] = {}
+
+    def _issue(self, grant: _Grant, claims: dict[str, Any]) -> str:
+        now = int(time())
+        claims |= {"aud": grant.audiences, "exp": grant.expires, "iat": now, "nbf": now}
+        claims |= {"iss": AUDIENCE, "sub": (grant.user or ADMINISTRATOR).name}
+        payload = urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip("=")
+        token = f"{TOKEN_PREFIX}{payload}.{secrets.token_urlsafe(32)}"
+        self._grants[token] = grant
+        return token
+
+    def for_administrator(self) -> str:
+        """Issue a token that may do everything."""
+        return self._issue(_Grant(None, (AUDIENCE,), int(time()) + MAX_SECONDS), {})
+
+    def request(
+        self, plane: ControlPlane, namespace: str, name: str, spec: Rest
+    ) -> dict[str, Any] | HttpResponse:
+        """Return the ``spec`` and ``status`` of a service account's TokenRequest, or an error."""
+        account = plane.object("ServiceAccount", f"{namespace}/{name}")
+        if account is None:
+            return _not_found("serviceaccounts", name)
+        seconds = spec.get("expirationSeconds", DEFAULT_SECONDS)
+        if type(seconds) is not int or not MIN_SECONDS <= seconds <= MAX_SECONDS:
+            why = "may not specify a duration less than 10 minutes or larger than 2^32 seconds"
+            return failure(422, f'TokenRequest "{name}" is invalid: spec.expirationSeconds: {why}')
+        uid = account.metadata.uid
+        bound = [("ServiceAccount", f"{namespace}/{name}", uid)]
+        claims = {"namespace": namespace, "serviceaccount": {"name": name, "uid": uid}}
+        if reference := within(spec, "boundObjectRef"):
+            found = _bound_object(plane, namespace, name, reference)
+            if isinstance(found, HttpResponse):
+                return found
+            bound.append(found)
+            claims[found[0].lower()] = {"name": text_of(reference, "name"), "uid": found[2]}
+        audiences, expires = _audiences(spec), int(time()) + seconds
+        grant = _Grant(service_account_user(namespace, name), audiences, expires, tuple(bound))
+        token = self._issue(grant, {"kubernetes.io": claims})
+        return {
+            "spec": thaw(spec) | {"audiences": list(audiences), "expirationSeconds": seconds},
+            "status": {"token": token, "expirationTimestamp": format_time(expires)},
+        }
+
+    def review(self, plane: ControlPlane, spec: Rest) -> dict[str, Any] | HttpResponse:
+        """Return the status of a TokenReview, or an error."""
+        if not text_of(spec, "token"):
+            return failure(400, "token is required for TokenReview in authentication")
+        wanted, grant = _audiences(spec), self._grants.get(text_of(spec, "token"))
+        why = "invalid bearer token" if grant is None else _why_invalid(grant, plane, wanted)
+        if grant is None or why:
+            return {"user": {}, "error": why}
+        user = grant.user or User(ADMINISTRATOR.name, (*ADMINISTRATOR.groups, AUTHENTICATED))
+        uid = {"uid": grant.bound[0][2]} if grant.bound else {}
+        return {
+            "authenticated": True,
+            "user": {"username": user.name, **uid, "groups": list(user.groups)},
+            "audiences": [each for each in wanted if each in grant.audiences],
+        }
+
+    def user_of(self, plane: ControlPlane, authorization: str) -> User | HttpResponse | None:
+        """Return the user of an ``Authorization`` header (None for the administrator), or 401."""
+        scheme, _, token = authorization.strip().partition(" ")
+        if scheme.lower() != "bearer" or not token:
+            return User(ANONYMOUS, (UNAUTHENTICATED,)) if self.is_required else None
+        grant = self._grants.get(token)
+        if grant is None:
+            return _UNAUTHORIZED if self.is_required else None
+        return _UNAUTHORIZED if _why_invalid(grant, plane, (AUDIENCE,)) else grant.user
+
+
+def _audiences(spec: Rest) -> tuple[str, ...]:
+    given = spec.get("audiences")
+    return tuple(map(str, given)) if isinstance(given, tuple) and given else (AUDIENCE,)
+
+
+def _not_found(plural: str, name: str) -> HttpResponse:
+    return failure(404, f'{plural} "{name}" not found', details={"name": name, "kind": plural})
+
+
+def _bound_object(
+    plane: ControlPlane, namespace: str, account: str, reference: Rest
+) -> tuple[str, str, str] | HttpResponse:
+    """Return the kind, key and UID of the object that a token is to be bound to, or an error."""
+    kind, name = text_of(reference, "kind"), text_of(reference, "name")
+    if kind not in _BOUND_KINDS:
+        return failure(400, f"cannot bind token to object of type {kind[:60]}")
+    key = name if kind == "Node" else f"{namespace}/{name}"
+    obj = plane.object(kind, key)
+    if obj is None:
+        return _not_found(f"{kind.lower()}s", name)
+    if kind == "Pod" and (text_of(obj.spec.rest, "serviceAccountName") or "default") != account:
+        return failure(400, f'cannot bind token for serviceaccount "{account}" to pod "{name}"')
+    if text_of(reference, "uid") not in ("", obj.metadata.uid):
+        return failure(409, "the UID in the bound object reference does not match the object's")
+    return kind, key, obj.metadata.uid
+
+
+def _why_invalid(grant: _Grant, plane: ControlPlane, audiences: Sequence[str]) -> str:
+    if time() >= grant.expires:
+        return "service account token has expired"
+    if set(audiences).isdisjoint(grant.audiences):
+        return f"token audiences {list(grant.audiences)} is invalid for the target audiences"
+    for kind, key, uid in grant.bound:
+        obj = plane.object(kind, key)
+        if obj is None or obj.metadata.uid != uid:
+            return "service account token has been invalidated"
+    return ""

@@ -1,0 +1,99 @@
+"""Compares informer caches and API server watch caches with the objects stored in etcd."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from attrs import frozen
+
+from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached, WatchCache, fill, kind_and_key
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.sorts import ProcessName
+from wavetank.report.model_views.objects import describe_changes
+
+
+@frozen
+class StaleObject:
+    """An object whose ``cached`` version differs from the ``stored`` one. None means absent.
+
+    ``name`` is its kind and key, such as ``Pod default/web-1``.
+    """
+
+    name: str
+    cached: Cached | None
+    stored: Cached | None
+
+    def difference(self) -> str:
+        """Describe how the cache differs from etcd."""
+        if self.cached is None:
+            return "missing from the cache"
+        if self.stored is None:
+            return "deleted, but still in the cache"
+        old, new = self.cached.obj, self.stored.obj
+        if old.metadata.uid != new.metadata.uid:
+            return f"recreated as {new.metadata.uid}, but the cache has {old.metadata.uid}"
+        return f"has not seen {describe_changes(old, new) or 'the latest resourceVersion'}"
+
+    def versions(self) -> tuple[str, str]:
+        """Return the cached resourceVersion and the stored one, as text."""
+        return _summarize(self.cached), _summarize(self.stored)
+
+
+def _summarize(version: Cached | None) -> str:
+    return "absent" if version is None else f"rv {version.resource_version}"
+
+
+class _StoreContents:
+    """The stored objects by stream. The most recent store is cached."""
+
+    def __init__(self) -> None:
+        self._store: Store | None = None
+        self._cache = WatchCache()
+        self._lists: dict[str, Mapping[str, Cached]] = {}
+
+    def list(self, store: Store, stream: str) -> Mapping[str, Cached]:
+        if store is not self._store:
+            self._store, self._lists = store, {}
+            self._cache = fill(store.revision, store.keys.values())
+        if stream not in self._lists:
+            self._lists[stream] = self._cache.list(stream)
+        return self._lists[stream]
+
+
+_STORED = _StoreContents()
+
+
+def streams_watched(plane: ControlPlane, process: ProcessName) -> list[str]:
+    """Return the streams for which a process has an informer."""
+    return [stream for stream, watching in plane.informers.items() if process in watching]
+
+
+def stale_in_process(plane: ControlPlane, process: ProcessName) -> Iterator[StaleObject]:
+    """Yield the objects that a process's informers see differently from etcd."""
+    for stream in streams_watched(plane, process):
+        yield from _compare(plane, stream, plane.informers[stream][process].objects.objects)
+
+
+def stale_in_server(plane: ControlPlane, server: str) -> Iterator[StaleObject]:
+    """Yield the objects that an API server's watch cache sees differently from etcd."""
+    cache = plane.servers[server].cache
+    if cache is not None:
+        yield from _compare(plane, EVERYTHING, cache.list(EVERYTHING))
+
+
+def _compare(
+    plane: ControlPlane, stream: str, cached: Mapping[str, Cached]
+) -> Iterator[StaleObject]:
+    stored = _STORED.list(plane.store, stream)
+    for key in (*stored, *(key for key in cached if key not in stored)):
+        old, new = cached.get(key), stored.get(key)
+        if new is None and "@" in stream:  # it may exist outside the watch's field selector
+            new = _STORED.list(plane.store, stream.partition("@")[0]).get(key)
+        if (
+            old is None
+            or new is None
+            or old.resource_version != new.resource_version
+            or (old.obj is not new.obj and old.obj != new.obj)
+        ):
+            yield StaleObject(" ".join(kind_and_key(stream, key)), old, new)

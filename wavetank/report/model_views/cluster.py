@@ -1,0 +1,154 @@
+"""The cluster view of a control plane as JSON data: objects, nodes with their pods, and caches."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.report.model_views.caches import (
+    StaleObject,
+    stale_in_process,
+    stale_in_server,
+    streams_watched,
+)
+from wavetank.report.model_views.kube_lanes import process_lane, server_lane
+from wavetank.report.model_views.object_changes import has_no_power, real_state
+from wavetank.report.model_views.objects import manifest_of, object_name, short_image
+
+MAX_STALE_ROWS = 30
+"""Maximum number of stale objects listed for one cache."""
+
+_ZONE_LABEL = "topology.kubernetes.io/zone"
+
+
+def changed_objects(before: ControlPlane | None, plane: ControlPlane) -> dict[str, Any]:
+    """Return the manifest of each object that changed, by name; None for a deleted one."""
+    keys = plane.store.keys
+    changes = (
+        [(key, None, kv) for key, kv in keys.items()]
+        if before is None
+        else keys.changes_from(before.store.keys)
+    )
+    changed: dict[str, Any] = {}
+    for _, old, new in changes:
+        if new is None and old is not None:
+            changed[object_name(old.value)] = None
+        elif new is not None and new != old:
+            manifest = manifest_of(new.value)
+            metadata = {**manifest["metadata"], "resourceVersion": str(new.mod_revision)}
+            changed[object_name(new.value)] = {**manifest, "metadata": metadata}
+    return changed
+
+
+def nodes_with_pods(plane: ControlPlane) -> dict[str, Any]:
+    """Return each node's conditions and pods, by name. Unscheduled pods are under ""."""
+    bound: dict[str, list[Any]] = {name: [] for name in plane.nodes}
+    for pod in plane.objects("Pod"):
+        bound.setdefault(pod.spec.node_name, []).append(pod)
+    return {
+        name: {
+            "status": list(_node_status(plane, NodeName(name))) if name else [],
+            "pods": list(_pods(plane, name, pods)),
+        }
+        for name, pods in bound.items()
+    }
+
+
+def _node_status(plane: ControlPlane, name: NodeName) -> Iterator[tuple[str, bool]]:
+    """Yield each fact about a node, and whether it is abnormal."""
+    node = plane.object("Node", name)
+    if node is None:
+        yield "no Node object", True
+    else:
+        ready = node.status.ready
+        yield ("Ready", False) if ready == "True" else (f"Ready={ready}", True)
+        if zone := node.metadata.labels.get(_ZONE_LABEL):
+            yield zone, False
+        if node.spec.unschedulable:
+            yield "cordoned", True
+        for taint in node.spec.taints:
+            yield f"{taint.key.removeprefix('node.kubernetes.io/')}:{taint.effect}", True
+    if name in plane.cut:
+        yield "partitioned", True
+    kubelet = plane.processes.get(kubelet_of(name))
+    if kubelet is not None and not kubelet.up:
+        yield "no power" if has_no_power(plane, name) else "kubelet down", True
+
+
+def _pods(plane: ControlPlane, node: str, pods: list[Any]) -> Iterator[dict[str, Any]]:
+    """Yield the pods bound to a node, then those that run on it without being bound to it."""
+    machine = plane.machines.get(node)
+    sandboxes = {each.uid: each for each in machine.pods.values()} if machine else {}
+    for pod in pods:
+        owner, sandbox = controller_of(pod), sandboxes.pop(pod.metadata.uid, None)
+        is_deleting = pod.metadata.deletion_timestamp is not None
+        phase = "Terminating" if is_deleting else pod.status.phase
+        notes, real = [], real_state(plane, pod)
+        if phase == "Running":
+            notes.append("ready" if pod.status.ready else "not ready")
+        if sandbox is not None and (sandbox.state == "running") != (phase == "Running"):
+            notes.append(f"containers {sandbox.state}")
+        elif sandbox is None and phase == "Running" and not real:
+            notes.append("no containers")
+        notes.extend(short_image(each.image) for each in pod.spec.containers[:1])
+        yield {
+            "object": object_name(pod),
+            "name": key_of(pod).removeprefix("default/"),
+            "phase": phase,
+            "note": ", ".join(notes),
+            **({"unready": True} if phase == "Running" and not pod.status.ready else {}),
+            **({"real": real} if real else {}),
+            "owner": f"{owner.kind} {owner.name}" if owner else "no owner",
+        }
+    for sandbox in sandboxes.values():
+        if sandbox.state != "stopped":
+            yield {
+                "object": f"Pod {sandbox.key}",
+                "name": sandbox.key.removeprefix("default/"),
+                "phase": "Orphaned",
+                "note": f"{sandbox.uid} still {sandbox.state}",
+                "owner": "not bound here in the API",
+            }
+
+
+def cache_status(plane: ControlPlane) -> dict[str, Any]:
+    """Return the lag and the stale objects of each cache that differs from etcd, by owner."""
+    found = {}
+    for name, server in plane.servers.items():
+        if server.cache is not None and (stale := list(stale_in_server(plane, name))):
+            gap = plane.store.revision - server.cache.revision
+            lag = f"{format_count(gap, 'revision')} behind" if gap > 0 else "differs from etcd"
+            found[f"apiserver {name}"] = _cache_row(server_lane(name).identity, lag, stale)
+    for process in plane.names:
+        if (
+            process == KUBECTL
+            or not plane.processes[process].up
+            or not (stale := list(stale_in_process(plane, process)))
+        ):
+            continue
+        streams = streams_watched(plane, process)
+        gap = plane.store.revision - min(_current_until(plane, process, each) for each in streams)
+        if not all(plane.is_watching(process, stream) for stream in streams):
+            lag = "watch closed"
+        elif gap > 0:
+            lag = f"{format_count(gap, 'revision')} behind"
+        else:
+            lag = "differs from etcd"
+        found[str(process)] = _cache_row(process_lane(process).identity, lag, stale)
+    return found
+
+
+def _current_until(plane: ControlPlane, process: ProcessName, stream: str) -> int:
+    """Return the last revision at which an informer's cache was up to date."""
+    change = plane.next_change(process, stream)
+    return plane.synced(process, stream) if change is None else change.resource_version - 1
+
+
+def _cache_row(lane: str, lag: str, stale: list[StaleObject]) -> dict[str, Any]:
+    rows = [[each.name, *each.versions(), each.difference()] for each in stale[:MAX_STALE_ROWS]]
+    return {"lane": lane, "lag": lag, "count": len(stale), "stale": rows}

@@ -1,0 +1,145 @@
+"""Arrows and notes for etcd: client requests, responses, watch events and Raft messages."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+
+from attrs import evolve, frozen
+
+from wavetank.core.scene import Arrow, Event, Fate, Lane, Note, Traffic
+from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.observed import (
+    Executed,
+    GaveUp,
+    Invoked,
+    ProgressSeen,
+    Returned,
+    WatchCancelled,
+    Watched,
+    WatchOpened,
+    reply_sentence,
+)
+from wavetank.model.etcd.requests import Refused, Reply, Request
+from wavetank.model.interface import Action, Observation, Transition
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.observed import Committed
+from wavetank.model.raft.log import Entry
+from wavetank.model.raft.message import MessageType
+from wavetank.model.sorts import Index
+from wavetank.report.model_views.raft import (
+    discarded_entries,
+    member_lane,
+    message_of,
+    observation_note,
+    observed_member_lane,
+    raft_arrow,
+)
+
+
+@frozen
+class EtcdEvents:
+    """Draws etcd's steps for one kind of client. An event's flow is the ID of its call.
+
+    - ``client_lane``: returns the lane of a client, given its name.
+    - ``request_text``, ``reply_text``: describe a request and a response.
+    """
+
+    client_lane: Callable[[str], Lane]
+    request_text: Callable[[Request], str] = lambda request: request.sentence()
+    reply_text: Callable[[Reply], str] = reply_sentence
+
+    def of_step(
+        self, world: EtcdWorld, action: Action, done: Transition[EtcdWorld]
+    ) -> Iterator[Event]:
+        """Yield the events of one small step."""
+        if (moved := raft_arrow(world.group, action)) is not None:
+            flows = _calls_in_message(world.group, action)
+            yield evolve(moved, flows=flows, minor=moved.fate is Fate.DELIVERED)
+        invoked = {each.request.id for each in done.observed if isinstance(each, Invoked)}
+        for observation in done.observed:
+            if isinstance(observation, GaveUp) and observation.request.id in invoked:
+                continue  # an operator never waits
+            if (event := self._of_observation(world, observation)) is not None:
+                yield event
+        for note, entries in discarded_entries(world.group, done.world.group):
+            yield evolve(note, flows=_calls_in(entries))
+
+    def _of_observation(self, world: EtcdWorld, seen: Observation) -> Event | None:
+        match seen:
+            case Invoked(call, server):
+                return Arrow(
+                    self.client_lane(call.client).identity,
+                    member_lane(server).identity,
+                    f"{call.id}: {self.request_text(call.request)}",
+                    traffic=Traffic.REQUEST,
+                    flows=(call.id,),
+                )
+            case Returned(call, server, result):
+                return Arrow(
+                    member_lane(server).identity,
+                    self.client_lane(call.client).identity,
+                    f"{call.id}: {self.reply_text(result)}",
+                    fate=Fate.REJECTED if isinstance(result, Refused) else Fate.DELIVERED,
+                    traffic=Traffic.RESPONSE,
+                    flows=(call.id,),
+                )
+            case GaveUp(call):
+                text = f"stops waiting for {call.id}; its outcome is unknown"
+                return Note(
+                    self.client_lane(call.client).identity, text, warning=True, flows=(call.id,)
+                )
+            case WatchOpened():
+                return Arrow(
+                    self.client_lane(seen.client).identity,
+                    member_lane(seen.server).identity,
+                    f"watch {seen.prefix or 'all keys'} after revision {seen.after}",
+                    traffic=Traffic.REQUEST,
+                )
+            case Watched() | ProgressSeen() | WatchCancelled():
+                return self._watch_response(world, seen)
+            case Executed():
+                text = (
+                    f"applies {seen.request.id} at index {seen.index}: "
+                    f"revision {seen.store.revision}"
+                )
+                return Note(observed_member_lane(seen), text, flows=(seen.request.id,), minor=True)
+            case Committed():
+                flows = _calls_in(seen.entries)
+                return Note(observed_member_lane(seen), seen.sentence(), flows=flows, minor=True)
+        return observation_note(seen)
+
+    def _watch_response(
+        self, world: EtcdWorld, seen: Watched | ProgressSeen | WatchCancelled
+    ) -> Event:
+        fate = Fate.DELIVERED
+        if isinstance(seen, Watched):
+            text = ", ".join(f"{e.kind} {e.key} at revision {e.revision}" for e in seen.events)
+        elif isinstance(seen, ProgressSeen):
+            text = f"progress notification: revision {seen.revision}"
+        else:
+            text, fate = f"watch cancelled: compacted at {seen.compact_revision}", Fate.REJECTED
+        client = self.client_lane(seen.client).identity
+        watch = world.client(seen.client).watches.get(seen.watch)
+        if watch is None:
+            return Note(client, text)
+        return Arrow(
+            member_lane(watch.server).identity, client, text, fate=fate, traffic=Traffic.WATCH
+        )
+
+
+def _calls_in(entries: Iterable[Entry | None]) -> tuple[str, ...]:
+    return tuple(each.data.id for each in entries if each and isinstance(each.data, Call))
+
+
+def _calls_in_message(group: RaftGroup, action: Action) -> tuple[str, ...]:
+    """Return the IDs of the calls that a Raft message carries or acknowledges."""
+    message = message_of(group, action)
+    if message is None:
+        return ()
+    if message.type is MessageType.APP_RESP and not message.reject:
+        leader = group.node(message.target)
+        log = group.members[message.source].disk.written.log
+        first = message.index if leader is None else min(leader.commit + 1, message.index)
+        return _calls_in(log.at(Index(index)) for index in range(first, message.index + 1))
+    return _calls_in(message.entries)

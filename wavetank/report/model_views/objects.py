@@ -1,0 +1,208 @@
+"""One-line summaries of API objects, and of the differences between two versions."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from typing import Any
+
+from wavetank.core.scene import Fact
+from wavetank.core.support.differences import Pair, differences, split_json
+from wavetank.invariants.plurals import format_count
+from wavetank.model.api.batch import Job
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.service import EndpointSlice, Service
+from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.workloads import Deployment, ReplicaSet
+
+
+def object_name(obj: Any) -> str:
+    """Return the object's kind and key: ``Pod default/web-1``."""
+    return f"{obj.kind} {key_of(obj)}"
+
+
+def brief_name(obj: Any) -> str:
+    """Return the object's kind and key without the ``default`` namespace: ``Pod web-1``."""
+    return object_name(obj).replace(" default/", " ", 1)
+
+
+_MAX_IMAGE_LENGTH = 24
+
+
+def short_image(image: str) -> str:
+    """Return a long image name without its registry and path, and with a short digest."""
+    if len(image) <= _MAX_IMAGE_LENGTH:
+        return image
+    name, _, digest = image.rpartition("/")[2].partition("@")
+    return f"{name}@{digest.rpartition(':')[2][:7]}" if digest else name
+
+
+def short_images(containers: Iterable[Any]) -> str:
+    """Return the short names of the containers' images."""
+    return ", ".join(short_image(each.image) for each in containers)
+
+
+def object_fact(obj: Any) -> Fact:
+    """Return the object's summary as one line of a card."""
+    words = [word for word in _summarize_object(obj) if word]
+    if obj.metadata.deletion_timestamp is not None:
+        words.append(f"Terminating, deletionTimestamp {obj.metadata.deletion_timestamp} s")
+    brief = ", ".join(words[:3])
+    return Fact(
+        label=object_name(obj),
+        text="; ".join([*words, obj.metadata.uid]),
+        about=key_of(obj),
+        brief_label=brief_name(obj),
+        brief=brief or obj.metadata.uid,
+        minor=True,
+    )
+
+
+def summarize(obj: Any) -> str:
+    """Return the main fields of an object: ``on n1, Running, ready``."""
+    return ", ".join(word for word in _summarize_object(obj) if word)
+
+
+def without_default_namespace(text: str) -> str:
+    """Shorten the names in a label: ``Pod default/web-1`` becomes ``Pod web-1``."""
+    return text.replace(" default/", " ")
+
+
+_MAX_MANIFESTS_CACHED = 4096
+_manifests: dict[int, tuple[Any, dict[str, Any]]] = {}
+
+
+def manifest_of(obj: Any) -> dict[str, Any]:
+    """Return the object as JSON data, which is cached and must not be modified."""
+    if id(obj) not in _manifests:
+        if len(_manifests) >= _MAX_MANIFESTS_CACHED:
+            _manifests.clear()
+        _manifests[id(obj)] = obj, encode_object(obj)
+    return _manifests[id(obj)][1]
+
+
+MAX_FIELDS_SHOWN = 3
+"""Maximum number of changed fields in one label."""
+
+_MAX_VALUE_LENGTH = 48
+_BOOKKEEPING = (
+    "generation",
+    "Generation",
+    "Time",
+    "startedAt",
+    "podIP",
+    "deletionGracePeriodSeconds",
+    "fullyLabeledReplicas",
+)
+_SIMULATED_TIME = re.compile(r"1970-01-0[1-9]T[01]\d:[0-5]\d:[0-5]\d(\.\d+)?Z")
+_LIST_KEYS = ("type", "name", "key")
+
+
+def describe_changes(before: Any, after: Any) -> str:
+    """Describe the fields that differ between two versions: ``spec.replicas: 3 → 2``."""
+    changes = sorted(
+        differences("", manifest_of(before), manifest_of(after), _split),
+        key=lambda each: (
+            each[0].startswith("status"),
+            "[" in each[0],
+        ),
+    )
+    major = [each for each in changes if not each[0].endswith(_BOOKKEEPING)] or changes
+    major = [each for each in major if "containerStatuses" not in each[0]] or major
+    parts = [
+        f"{path}: {_short_value(now)}"
+        if was is None
+        else f"{path}: {_short_value(was)} → {_short_value(now)}"
+        for path, was, now in map(_with_short_images, major[:MAX_FIELDS_SHOWN])
+    ]
+    if len(major) > MAX_FIELDS_SHOWN:
+        parts.append(format_count(len(major) - MAX_FIELDS_SHOWN, "more field"))
+    return "; ".join(parts)
+
+
+def _split(path: str, was: Any, now: Any) -> list[Pair] | None:
+    """Pair fields, and records by their key. A record that is added or removed stays whole."""
+    if not (was or now) or (path.endswith("]") and None in (was, now)):
+        return None
+    if isinstance(was or {}, dict) and isinstance(now or {}, dict):
+        return [(at, one, two) for at, two, one in split_json(path, now or {}, was or {}) or ()]
+    if (old := _keyed(was)) is not None and (new := _keyed(now)) is not None:
+        if path.endswith("conditions"):
+            old, new = ({key: e.get("status") for key, e in side.items()} for side in (old, new))
+        return [(f"{path}[{key}]", old.get(key), new.get(key)) for key in new | old]
+    return split_json(path, was, now)
+
+
+def _with_short_images(change: Pair) -> Pair:
+    path, was, now = change
+    if path.endswith(".image") and was and now and short_image(was) != short_image(now):
+        return path, short_image(was), short_image(now)
+    return change
+
+
+def _keyed(items: Any) -> dict[str, Any] | None:
+    """Index a list of records by the field that identifies them, or return None."""
+    if items is None:
+        return {}
+    if not isinstance(items, list) or not all(isinstance(each, dict) for each in items):
+        return None
+    for key in _LIST_KEYS:
+        found = {str(each[key]): each for each in items if each.get(key)}
+        if len(found) == len(items):
+            return found
+    return None
+
+
+def _short_value(value: Any) -> str:
+    if value is None:
+        return "(unset)"
+    if isinstance(value, dict) and ("effect" in value or "uid" in value):
+        return str(value.get("effect") or value["uid"])
+    if isinstance(value, str) and _SIMULATED_TIME.fullmatch(value):
+        return f"t={datetime.fromisoformat(value).timestamp():.0f} s"
+    text = value if isinstance(value, str) else json.dumps(value).replace('"', "")
+    if len(text) <= _MAX_VALUE_LENGTH:
+        return text
+    return format_count(len(value), "item") if isinstance(value, list) else "(set)"
+
+
+def _summarize_object(obj: Any) -> Iterator[str]:
+    match obj:
+        case Pod():
+            yield f"on {obj.spec.node_name}" if obj.spec.node_name else "unscheduled"
+            yield obj.status.phase
+            yield "ready" if obj.status.ready else "not ready"
+            yield short_images(obj.spec.containers)
+        case Deployment():
+            yield f"{format_count(obj.spec.replicas, 'replica')}"
+            yield short_images(obj.spec.template.spec.containers)
+            yield f"{obj.status.available_replicas} available"
+            yield "strategy Recreate" if obj.spec.strategy.type == "Recreate" else ""
+        case ReplicaSet():
+            yield f"{format_count(obj.spec.replicas, 'replica')}"
+            yield f"{obj.status.replicas} current"
+            yield f"{obj.status.available_replicas} available"
+        case StatefulSet():
+            yield format_count(obj.spec.replicas, "replica")
+            yield short_images(obj.spec.template.spec.containers)
+            yield f"{obj.status.ready_replicas} ready"
+            yield f"{obj.status.updated_replicas} updated"
+        case Job():
+            status = obj.status
+            yield f"{status.active} active, {status.succeeded} succeeded, {status.failed} failed"
+        case Service():
+            yield obj.spec.cluster_ip
+        case Node():
+            yield "Ready" if obj.status.ready == "True" else f"Ready={obj.status.ready}"
+            yield from (f"taint {taint.key}:{taint.effect}" for taint in obj.spec.taints)
+            yield "cordoned" if obj.spec.unschedulable else ""
+        case EndpointSlice():
+            yield ", ".join(e.pod for e in obj.endpoints if e.ready) or "no ready endpoints"
+        case PodDisruptionBudget():
+            yield f"{format_count(obj.status.disruptions_allowed, 'disruption')} allowed"

@@ -1,0 +1,101 @@
+"""View of the ``served`` model: the ``kube`` view plus a lane for external clients."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.scene import Arrow, Event, Fate, Traffic
+from wavetank.model.api.rows import KINDS
+from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.cluster.clients import (
+    Bookmark,
+    Call,
+    Deliver,
+    Delivered,
+    HangUp,
+    Responded,
+    watches_of,
+)
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.interface import Action, Transition
+from wavetank.report.model_views.kube import SCENE as KUBE
+from wavetank.report.model_views.kube_events import kube_events, status_line
+from wavetank.report.model_views.kube_lanes import process_lane, server_lane
+from wavetank.report.model_views.objects import without_default_namespace as short
+
+EXTERNAL_CLIENTS_ID = process_lane(CLIENTS).identity
+
+
+CLIENT_ACTIONS = (Bookmark, Call, Deliver, HangUp)
+"""The action types that involve external clients."""
+
+
+def served_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
+    """Return the arrow for a client's request or a watch delivery, else as in ``kube``."""
+    connected_to = plane.connections[CLIENTS]
+    if isinstance(action, Call):
+        server = server_lane(action.server or connected_to).identity
+        request = f"{action.method} {action.path}"
+        return Arrow(EXTERNAL_CLIENTS_ID, server, request, action.method)
+    if isinstance(action, Deliver):
+        opened = watches_of(plane).get(action.watch)
+        server = server_lane((opened and opened.server) or connected_to).identity
+        return Arrow(server, EXTERNAL_CLIENTS_ID, f"events for {action.watch}", "events")
+    return KUBE.arrow(plane, action)
+
+
+def served_actors(action: Action) -> tuple[str, ...]:
+    """Return the external clients' lane ID for a client action, else as in ``kube``."""
+    return (EXTERNAL_CLIENTS_ID,) if isinstance(action, CLIENT_ACTIONS) else KUBE.actors(action)
+
+
+def _watch_arrow(server: str, event: WatchEvent) -> Arrow:
+    """Return the arrow for an event whose object is JSON. A bookmark or an error names none."""
+    data: Any = event.object
+    meta = data.get("metadata") or {}
+    if not meta.get("name"):
+        return Arrow(server, EXTERNAL_CLIENTS_ID, event.type, traffic=Traffic.WATCH)
+    key = "/".join(filter(None, (meta.get("namespace"), meta["name"])))
+    group = data.get("apiVersion", "").rpartition("/")[0]
+    kind = data.get("kind", "")
+    name = f"{kind if kind in KINDS else f'{kind}.{group}'} {key}"
+    label = f"{event.type} {short(name)}"
+    return Arrow(server, EXTERNAL_CLIENTS_ID, label, traffic=Traffic.WATCH, about=(name,))
+
+
+def client_events(
+    plane: ControlPlane,
+    action: Action,
+    done: Transition[Any],
+    inner: Callable[[Transition[Any]], Iterable[Event]],
+) -> Iterator[Event]:
+    """Yield an external client's request, the ``inner`` events of the cluster, and the response."""
+    moved = served_arrow(plane, action) if isinstance(action, CLIENT_ACTIONS) else None
+    server = server_lane(getattr(action, "server", "") or plane.connections[CLIENTS]).identity
+    if moved is not None and isinstance(action, Call):
+        yield evolve(moved, traffic=Traffic.REQUEST)
+    others = (each for each in done.observed if not isinstance(each, Responded | Delivered))
+    yield from inner(Transition(done.world, tuple(others)))
+    for each in done.observed:
+        if isinstance(each, Delivered):
+            source = moved.source if moved else server
+            yield from (_watch_arrow(source, event) for event in each.events)
+        elif isinstance(each, Responded):
+            code = each.response.code
+            fate = Fate.DELIVERED if code < 400 else Fate.REJECTED
+            yield Arrow(
+                server, EXTERNAL_CLIENTS_ID, status_line(code), fate=fate, traffic=Traffic.RESPONSE
+            )
+
+
+def served_events(
+    plane: ControlPlane, action: Action, done: Transition[ControlPlane]
+) -> Iterator[Event]:
+    """Yield the events of a small step, including those of external clients."""
+    return client_events(plane, action, done, lambda rest: kube_events(plane, action, rest))
+
+
+SCENE = evolve(KUBE, arrow=served_arrow, actors=served_actors, events=served_events)

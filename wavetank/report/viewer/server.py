@@ -1,0 +1,148 @@
+"""Serves a :class:`Session` on 127.0.0.1: the page at ``/``, and commands at ``/api/COMMAND``.
+
+Requests with a foreign ``Host`` or ``Origin`` are refused, so other sites that are open in the
+browser can neither read the page nor send commands. No request names a file.
+"""
+
+from __future__ import annotations
+
+import json
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from socketserver import TCPServer
+from threading import Lock
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.report.page import render_html
+from wavetank.report.viewer.session import Session
+
+ADDRESS = "127.0.0.1"
+MAX_BODY_BYTES = 4096
+
+
+class ViewerServer(ThreadingHTTPServer):
+    """The server of one session. Port 0 selects a free port. Raises ``BadInput``."""
+
+    def __init__(self, session: Session, port: int = 0) -> None:
+        try:
+            super().__init__((ADDRESS, port), _Handler)
+        except (OSError, OverflowError) as error:
+            raise BadInput(
+                f"cannot listen on port {port}: {error}; choose another with --port"
+            ) from None
+        self.session, self.lock = session, Lock()
+        self.hosts = {f"{name}:{self.server_address[1]}" for name in (ADDRESS, "localhost")}
+        self.url = f"http://{ADDRESS}:{self.server_address[1]}/"
+
+    def server_bind(self) -> None:
+        """Bind without the reverse DNS lookup that ``HTTPServer`` makes."""
+        TCPServer.server_bind(self)
+
+
+def _field(body: Any, name: str, kind: type) -> Any:
+    value = body.get(name) if isinstance(body, dict) else None
+    if type(value) is not kind:
+        raise BadInput(f"expected a JSON object with the {kind.__name__} field {name!r}")
+    return value
+
+
+def _run_command(session: Session, command: str, body: Any) -> dict[str, Any]:
+    if _field(body, "version", int) != session.version:
+        raise BadInput("The run was opened or changed in another tab. Reload this page.")
+    at = _field(body, "at", int)
+    if not 0 <= at <= session.last:
+        raise BadInput(f"no step {at}: the run has steps 0 to {session.last}")
+    match command:
+        case "options":
+            return {"options": session.options(at)}
+        case "take":
+            return session.take(at, _field(body, "index", int))
+        case "back":
+            return session.back(at)
+        case "converge":
+            return session.converge(at)
+        case "allow":
+            return session.allow(at, _field(body, "fault", str))
+        case "reset":
+            return session.reset()
+        case "save":
+            return session.save(at)
+    raise BadInput(f"unknown command {command!r}")
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: ViewerServer
+    timeout = 30
+    disable_nagle_algorithm = True
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Log nothing."""
+
+    def _send(self, status: HTTPStatus, content_type: str, text: str) -> None:
+        body = text.encode()
+        self.send_response(status)
+        self.send_header("Content-Type", f"{content_type}; charset=utf-8")
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("Cache-Control", "no-store")
+        self.send_header("X-Content-Type-Options", "nosniff")
+        self.send_header("Content-Security-Policy", "frame-ancestors 'none'")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def _send_json(self, status: HTTPStatus, data: dict[str, Any]) -> None:
+        self._send(status, "application/json", json.dumps(data, separators=(",", ":")))
+
+    def _refuse_foreign(self) -> bool:
+        """Refuse a request that another site made or addressed. Returns whether it was refused."""
+        host, origin = self.headers.get("Host"), self.headers.get("Origin")
+        if host in self.server.hosts and origin in (None, f"http://{host}"):
+            return False
+        self._send_json(
+            HTTPStatus.FORBIDDEN, {"error": f"foreign Host or Origin; open {self.server.url}"}
+        )
+        return True
+
+    def do_GET(self) -> None:
+        if self._refuse_foreign():
+            return
+        if self.path.partition("?")[0] != "/":
+            self._send_json(HTTPStatus.NOT_FOUND, {"error": f"not found; open {self.server.url}"})
+            return
+        with self.server.lock:
+            session = self.server.session
+            page = render_html(
+                f"wavetank · {session.trace.layer}", session.page(), interactive=True
+            )
+        self._send(HTTPStatus.OK, "text/html", page)
+
+    def do_POST(self) -> None:
+        if self._refuse_foreign():
+            return
+        length = self.headers.get("Content-Length", "")
+        is_small = (
+            length.isascii()
+            and length.isdigit()
+            and len(length) < 9
+            and int(length) <= MAX_BODY_BYTES
+        )
+        try:
+            if (
+                not is_small
+                or self.headers.get_content_type() != "application/json"
+                or not self.path.startswith("/api/")
+            ):
+                raise ValueError
+            body = json.loads(self.rfile.read(int(length)))
+        except (ValueError, RecursionError):
+            error = f"expected at most {MAX_BODY_BYTES} bytes of application/json at /api/COMMAND"
+            self._send_json(HTTPStatus.BAD_REQUEST, {"error": error})
+            return
+        with self.server.lock:
+            try:
+                result = _run_command(self.server.session, self.path.removeprefix("/api/"), body)
+            except BadInput as error:  # the page shows it; it is not a failure of the request
+                result = {"error": str(error)}
+            except Exception as error:  # raised by a user's model or invariant
+                result = {"error": f"{type(error).__name__}: {error}"}
+        self._send_json(HTTPStatus.OK, result)

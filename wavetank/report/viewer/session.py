@@ -1,0 +1,332 @@
+"""A run that the user steers: take an action at any step, step back, converge, save."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import ExitStack
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.defects.bank import put_back
+from wavetank.core.extensions import invariants_for, loaded_extensions
+from wavetank.core.runs.run import Run, state_digests
+from wavetank.core.runs.step_failures import EVERY_STEP_ENDS, STEP_ERRORS, running_step
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.record import build_trace, describe_provenance
+from wavetank.core.traces.replay import defect_of
+from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import save_trace
+from wavetank.core.variants.restrictions import (
+    Restrictions,
+    fault_label,
+    fault_labels,
+    fault_limits,
+)
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.plurals import format_count
+from wavetank.model.interface import Action, Transition
+from wavetank.report.divergence import find_divergence
+from wavetank.report.focus import Focus, current_evidence
+from wavetank.report.page_data import StepEncoder, describe_outcome, drift_warning
+from wavetank.report.timeline import Timeline
+
+DRIVER = "interactive"
+"""The driver recorded in the traces that a session saves."""
+
+
+def empty_trace(
+    model: str, config: Any, defect: str | None = None, manifests: Sequence[str] = ()
+) -> Trace:
+    """Return a trace without actions, from which a session can start."""
+    return Trace(
+        model,
+        config,
+        (),
+        EVERY_STEP_ENDS.name,
+        (),
+        defect,
+        "held",
+        driver=DRIVER,
+        manifests=tuple(manifests),
+    )
+
+
+class Session:
+    """One run, starting as ``trace``. Use it as a context manager, which injects the defect.
+
+    Each command takes the number of the step that it applies to, and returns JSON data for the
+    page. Traces are saved in ``folder``; None disables saving. Commands raise ``BadInput``.
+    ``version`` counts the changes, so that a page can detect that it is out of date.
+    """
+
+    def __init__(self, trace: Trace, folder: Path | None) -> None:
+        self._original, self._folder = trace, folder
+        self._injection = ExitStack()
+        self.version = 0
+
+    def __enter__(self) -> Session:
+        with ExitStack() as undo:
+            undo.push(self._injection)
+            self._inject()
+            self._load(self._original)
+            undo.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._injection.close()
+
+    def _inject(self) -> None:
+        self._injection.enter_context(put_back(defect_of(self._original)))
+
+    def _load(self, trace: Trace) -> None:
+        self.trace = trace
+        self.timeline = Timeline.of(trace, every_round=True)
+        self._runs: list[Run[Any]] = []
+        self._unchecked: dict[str, Finding] = {}
+        self._refocus()
+
+    def _refocus(self) -> None:
+        """Rank all steps against the current evidence, and compare with the correct model."""
+        divergence, self._warning = None, ""
+        if self.trace.verdict != "held":
+            self._injection.close()
+            try:
+                divergence = find_divergence(self.trace, self.timeline)
+                self._warning = drift_warning(self.trace, self.timeline)
+            finally:
+                self._inject()
+        evidence = current_evidence(self.trace, self.timeline)
+        self._focus = Focus(self.timeline, evidence, divergence, self.trace.objects_read)
+        self._encoder = StepEncoder(self._focus)
+
+    @property
+    def last(self) -> int:
+        """The number of the last step."""
+        return len(self.timeline.steps) - 1
+
+    def page(self, first: int = 0) -> dict[str, Any]:
+        """Return the page's data, with the steps from ``first`` on."""
+        if not first:
+            self._encoder = StepEncoder(self._focus)
+            self.version += 1  # tables start again, so other open pages cannot be updated
+        return {
+            **describe_outcome(self.trace, self._focus),
+            **self._encoder.encode_from(first),
+            "warning": self._warning,
+            "session": {"version": self.version},
+        }
+
+    def _run_at(self, at: int) -> Run[Any]:
+        """Return the run up to a step, with every invariant checked. It must not be modified.
+
+        A loaded trace may violate other invariants before its own. Those are checked no further.
+        """
+        layer = self.timeline.layer
+        while len(self._runs) <= at:
+            number = len(self._runs)
+            step = self.timeline.steps[number]
+            if step.action is None:
+                known = invariants_for(layer, self.trace.defect or "")
+                wanted = (
+                    i
+                    for i in known
+                    if i.kind is not Kind.SOMETIMES and i.name not in self._unchecked
+                )
+                run = Run(layer, self.trace.config, Checker.of(layer, wanted))
+            else:
+                run = Run.resume(self._runs[-1])
+                run.step(step.action)
+            others = {
+                f.invariant.name: f for f in run.findings if f.invariant.name not in self._unchecked
+            }
+            if others and not step.violated:
+                self._unchecked |= others
+                self._runs.clear()
+            else:
+                self._runs.append(run)
+        return self._runs[at]
+
+    def _enabled(self, at: int) -> list[Action]:
+        step = self.timeline.steps[at]
+        return [] if self._is_dead_end(at) else list(self.timeline.layer.enabled(step.world))
+
+    def _is_dead_end(self, at: int) -> bool:
+        return self.timeline.steps[at].violated and self.trace.verdict == "violated"
+
+    def options(self, at: int) -> dict[str, Any]:
+        """Return the actions that are enabled after a step, and the state of the invariants."""
+        layer, scene, world = (
+            self.timeline.layer,
+            self.timeline.scene,
+            self.timeline.steps[at].world,
+        )
+        groups: dict[tuple[str, bool], list[tuple[int, str]]] = {}
+        for index, action in enumerate(self._enabled(at)):
+            rule = layer.rule_of(action)
+            fault = rule.fault if rule is not None else None
+            if fault:
+                name = fault_label(fault)
+            elif actors := scene.actors(action):
+                name = self.timeline.heading(actors[0])
+            else:
+                name = layer.name_of(action).replace("_", " ")
+            groups.setdefault((name, bool(fault)), []).append((index, scene.told(world, action)))
+        return {
+            "at": at,
+            "violated": self._is_dead_end(at),
+            "groups": [
+                {"name": name, "fault": fault, "actions": actions}
+                for (name, fault), actions in groups.items()
+            ],
+            "spent": [f for f in fault_labels(layer) if (f, True) not in groups],
+            "invariants": self._invariants(at),
+        }
+
+    def _invariants(self, at: int) -> list[tuple[str, list[tuple[str, str]]]]:
+        """Return the invariants by status, each with its evidence or definition."""
+        run = self._run_at(at)
+        own = self.timeline.findings if self.timeline.steps[at].violated else ()
+        violated = {f.invariant.name: "; ".join(f.evidence) for f in (*run.findings, *own)}
+        statuses = run.checker.reached(run.world, run.readings)
+        waiting = {
+            s.invariant.name: "; ".join(s.missing)
+            for s in statuses
+            if s.missing and s.invariant.name not in violated
+        }
+        others = {name: "; ".join(f.evidence) for name, f in self._unchecked.items()}
+        holding = [
+            (i.name, i.doc.partition(". ")[0])
+            for i in run.checker.invariants
+            if i.name not in violated and i.name not in waiting
+        ]
+        return [
+            ("Violated", list(violated.items())),
+            ("Violated by the loaded trace, and no longer checked", list(others.items())),
+            ("Not converged yet", list(waiting.items())),
+            ("Holding", holding),
+        ]
+
+    def _cut(self, at: int) -> int:
+        """Remove the steps after ``at``, and return the first step that the page must reload."""
+        had_outcome = self.trace.verdict != "held"
+        self.timeline.truncate(at)
+        del self._runs[at + 1 :]
+        self.trace = self._held_trace(at)
+        self._warning = ""
+        if self._focus.divergence and self._focus.divergence.step > at:
+            self._focus.divergence = None
+        return at if had_outcome else at + 1
+
+    def _held_trace(self, at: int) -> Trace:
+        start = empty_trace(
+            self.trace.layer, self.trace.config, self.trace.defect, self.trace.manifests
+        )
+        actions = (step.action for step in self.timeline.steps[1 : at + 1])
+        return evolve(
+            start,
+            actions=tuple(filter(None, actions)),
+            made_by=describe_provenance(loaded_extensions()),
+        )
+
+    def _finish(self, first: int, run: Run[Any], message: str = "") -> dict[str, Any]:
+        """Record the outcome of a command, and return the update for the page."""
+        self.timeline.end_with(run.findings)
+        if run.findings:
+            found = build_trace(run, defect_of(self.trace), DRIVER, None, digested=False)
+            self.trace = evolve(found, manifests=self.trace.manifests)
+            self._refocus()
+            first, message = 0, f"{found.invariant} is violated."
+        else:
+            self.trace = self._held_trace(self.last)
+        return self._update(first, message)
+
+    def _update(self, first: int, message: str = "", at: int | None = None) -> dict[str, Any]:
+        self.version += 1
+        options = self.options(self.last if at is None else at)
+        return {"page": self.page(first), "options": options, "message": message}
+
+    def take(self, at: int, index: int) -> dict[str, Any]:
+        """Take the enabled action with this index after step ``at``, dropping later steps."""
+        enabled = self._enabled(at)
+        if not 0 <= index < len(enabled):
+            raise BadInput(f"no action {index}: {len(enabled)} are enabled after step {at}")
+        action, before = enabled[index], self._run_at(at)
+        run = Run.resume(before)
+        run.step(action)
+        first = self._cut(at)
+        self.timeline.add(action, self._small_steps(before, action, run))
+        self._runs.append(run)
+        return self._finish(first, run)
+
+    def _small_steps(
+        self, before: Run[Any], action: Action, after: Run[Any]
+    ) -> list[tuple[Action, Transition[Any]]]:
+        """Return an action's small steps, up to the first violation."""
+        done, readings, world = [], before.readings, before.world
+        try:
+            with running_step(action):
+                for small, transition in before.layer.transitions(world, action):
+                    done.append((small, transition))
+                    if after.findings:
+                        readings, findings = before.checker.read(readings, world, small, transition)
+                        world = transition.world
+                        if findings:
+                            break
+        except STEP_ERRORS:
+            if not after.findings:
+                raise
+        return done
+
+    def back(self, at: int) -> dict[str, Any]:
+        """Remove step ``at`` and all later steps."""
+        if not at:
+            raise BadInput("This is the initial state; there is no step to undo.")
+        return self._update(self._cut(at - 1))
+
+    def converge(self, at: int) -> dict[str, Any]:
+        """Run the recovery phase from step ``at``, dropping later steps."""
+        if self._is_dead_end(at):
+            raise BadInput("An invariant is violated here. Step back first.")
+        before = self._run_at(at)
+        run = Run.resume(before)
+        run.settle()
+        first = self._cut(at)
+        if run.calm is not None:
+            self.timeline.add_recovery(run.calm, every_round=True)
+            rounds = format_count(run.calm.rounds, "round")
+            return self._finish(first, run, f"Converged after {rounds} without a violation.")
+        for action in islice(run.actions, at, None):  # recovery violated a safety invariant
+            after = Run.resume(before)
+            after.step(action)
+            self.timeline.add(action, self._small_steps(before, action, after))
+            self._runs.append(before := after)
+        return self._finish(first, run)
+
+    def allow(self, at: int, fault: str) -> dict[str, Any]:
+        """Raise a fault's limit by one, and repeat the steps up to ``at`` in that configuration."""
+        limits = fault_limits(self.trace.config)
+        limits[fault] = limits.get(fault, 0) + 1
+        config = Restrictions(faults=limits).apply(self.timeline.layer, self.trace.config)
+        self._load(evolve(self._held_trace(at - self._is_dead_end(at)), config=config))
+        return self._update(0, f"The limit of {fault} is now {limits[fault]}.")
+
+    def reset(self) -> dict[str, Any]:
+        """Return to the run that the session started with."""
+        self._load(self._original)
+        return self._update(0)
+
+    def save(self, at: int) -> dict[str, Any]:
+        """Save the run up to step ``at`` as a trace."""
+        if self._folder is None:
+            raise BadInput("Saving is disabled by --no-save.")
+        trace = self.trace if self.timeline.steps[at].violated else self._held_trace(at)
+        if not trace.digests:
+            digests = state_digests(self.timeline.layer, trace.config, trace.actions)
+            trace = evolve(trace, digests=digests)
+        path = save_trace(trace, self._folder)
+        return {"message": f"Saved {format_count(len(trace.actions), 'step')} as {path}"}

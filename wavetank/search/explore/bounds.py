@@ -1,0 +1,397 @@
+"""Minimal configurations, and parsing of command-line bounds such as ``terms=2 crash=1``.
+
+A search terminates only if everything that can repeat forever is bounded. A bound that the user
+does not give defaults to the smallest value that still exercises the model.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from enum import Enum
+from typing import Any
+
+import attrs
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.traces.bounds import check_config
+from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.variants.restrictions import (
+    UNRESTRICTED,
+    USER_OPERATIONS,
+    Restrictions,
+    cluster_config,
+    fault_label,
+    fault_owner,
+)
+from wavetank.invariants.invariant import Invariant
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Model, Rule
+from wavetank.search.explore.space import ActionFilter, SearchProblem, StateBound
+
+UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time")
+"""Actions that no bound limits. A search excludes them unless the user requests them."""
+
+
+DELAY_MODELS = ("kube", "network")
+"""The built-in models that the delay-bounded search supports."""
+
+CLUSTER_MODELS = ("kube", "network", "full")
+CLUSTER_SIZE_BOUNDS = ("nodes", "replicas", "pods")
+"""Cluster size bounds: identical nodes, Deployment replicas, bare pods on the first node."""
+
+SETTING_LABELS = {"wishes": "max_user_operations", "rare_wishes": "rare_user_operations"}
+"""The names that users see for configuration fields, where they differ. Both are accepted."""
+
+GROWTH_MEASURES: dict[str, Callable[[Any], int]] = {
+    "objects": lambda plane: len(plane.store.keys),
+    "seconds": lambda plane: plane.clock,
+}
+"""Cluster quantities whose growth can be bounded. With ``seconds``, time advances from one timer to
+the next.
+"""
+
+
+def build_search_problem(
+    layer: Model[Any],
+    words: Sequence[str],
+    invariants: Iterable[Invariant],
+    *,
+    without: Sequence[str] = (),
+    only: Sequence[str] = (),
+    also: Sequence[str] = (),
+    config: Any = None,
+    restrictions: Restrictions = UNRESTRICTED,
+) -> SearchProblem:
+    """Build a search problem by applying the bounds in ``words`` to ``config``.
+
+    If ``config`` is None, the model's minimal configuration is used. ``without`` and ``only`` name
+    action types, optionally narrowed by field values (``crash kept=part,everything``). ``also``
+    enables actions from :data:`UNBOUNDED_ACTIONS`. Raises ``BadInput``.
+    """
+    plane = next((each.of for each in layer.components if each.name == "kube"), None)
+    growth_limits, words = _parse_counts(words, GROWTH_MEASURES if plane else ())
+    config = apply_bounds(layer, words, config)
+    cluster = cluster_config(config)
+    if restrictions.user_operations and cluster and restrictions.max_user_operations is None:
+        restrictions = evolve(restrictions, max_user_operations=cluster.wishes or 1)
+    config = restrictions.apply(layer, config, custom_limit=0)
+    at_most = []
+    for name, count in growth_limits.items():
+        assert plane is not None
+        at_most.append(
+            StateBound(name, count, _make_growth_measure(name, plane, layer.start(config)))
+        )
+    filters = [
+        _parse_action_filter(layer, "--without", each)
+        for text in without
+        for each in _actions_of_fault(layer, text) or [text]
+    ]
+    wanted = {_parse_action_filter(layer, "--also", each).name for each in also}
+    wanted |= {"pass_until_due"} if "seconds" in growth_limits else set()
+    names = {row.name for row in layer.rules if isinstance(row, Rule)} - wanted
+    left_out = [
+        *filter(names.__contains__, UNBOUNDED_ACTIONS),
+        *(s.name for s in filters if not s.fields),
+    ]
+    filters = [each for each in filters if each.fields] + [
+        _parse_action_filter(layer, "--only", each) for each in only
+    ]
+    for each in filters if layer.name == "raft" else ():  # other models create names at run time
+        _check_filter_values(layer, config, each)
+    kinds = tuple(dict.fromkeys(left_out))
+    return SearchProblem(layer, config, tuple(invariants), kinds, tuple(filters), tuple(at_most))
+
+
+def _make_growth_measure(
+    name: str, plane: Callable[[Any], Any], start: Any
+) -> Callable[[Any], int]:
+    measure = GROWTH_MEASURES[name]
+    initial = measure(plane(start))
+    return lambda world: measure(plane(world)) - initial
+
+
+def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str, int], list[str]]:
+    """Return the counts that ``words`` assign to ``names``, and the remaining words."""
+    counts, others = {}, []
+    for word in words:
+        name, _, text = word.partition("=")
+        if name not in names:
+            others.append(word)
+        elif (
+            text.isascii()
+            and text.isdigit()
+            and len(text) <= (2 if name in CLUSTER_SIZE_BOUNDS else 9)
+        ):
+            counts[name] = int(text)
+        else:
+            raise BadInput(f"{truncate_name(word)}: expected a small whole number, as in {name}=2")
+    return counts, others
+
+
+def action_labels(layer: Model[Any]) -> dict[str, str]:
+    """Return the name that users see for each action type, by its name in traces.
+
+    It is the name of the user operation, or of the fault if that has no other action.
+    """
+    rules = [row for row in layer.rules if isinstance(row, Rule)]
+    names, sharing = {row.name for row in rules}, Counter(row.fault for row in rules)
+    labels = {action: name for name, action in USER_OPERATIONS.items()}
+    labels |= {r.name: fault_label(r.fault) for r in rules if r.fault and sharing[r.fault] == 1}
+    return {
+        row.name: row.name if (label := labels.get(row.name, row.name)) in names else label
+        for row in rules
+    }
+
+
+def _actions_of_fault(layer: Model[Any], name: str) -> list[str]:
+    """Return the action types of the fault with this label; none if it names an action type."""
+    rules = [row for row in layer.rules if isinstance(row, Rule)]
+    if any(row.name == name for row in rules):
+        return []
+    return [row.name for row in rules if row.fault and fault_label(row.fault) == name]
+
+
+def _parse_action_filter(layer: Model[Any], option: str, text: str) -> ActionFilter:
+    name, *words = text.split() or [""]
+    kinds: dict[str, Any] = {row.name: row.action for row in layer.rules if isinstance(row, Rule)}
+    labelled = {label: action for action, label in action_labels(layer).items()}
+    name = labelled.get(name, name)
+    if name not in kinds:
+        raise BadInput(
+            f"{option} {truncate_name(name)}: the {layer.name} model has no such action"
+            f"{did_you_mean(name, labelled)}; `wavetank models {layer.name}` lists them"
+        )
+    known = attrs.fields_dict(kinds[name])
+    assignments = [word.partition("=") for word in words]
+    if any(field not in known or not values for field, _, values in assignments) or (
+        option,
+        assignments,
+    ) == (
+        "--only",
+        [],
+    ):
+        raise BadInput(
+            f"{option} {truncate_name(text)!r}: expected '{name} FIELD=VALUE,VALUE'; "
+            f"choose FIELD from: {', '.join(known) or 'none'}"
+        )
+    return ActionFilter(
+        name,
+        tuple((f, tuple(values.split(","))) for f, _, values in assignments),
+        option == "--only",
+    )
+
+
+def _check_filter_values(layer: Model[Any], config: Any, action_filter: ActionFilter) -> None:
+    row: Any = next(row for row in layer.rules if row.name == action_filter.name)
+    domains = zip(attrs.fields_dict(row.action), row.domains(layer.start(config)), strict=True)
+    for field, domain in domains:
+        known = [str(value) for value in domain]
+        if not set(dict(action_filter.fields).get(field, ())) <= set(known):
+            raise BadInput(
+                f"{truncate_name(str(action_filter))}: "
+                f"unknown {field}; choose from: {', '.join(known)}"
+            )
+
+
+def small_config(layer: Model[Any], **sizes: int) -> Any:
+    """Return the model's minimal configuration, or the default one for a user-defined model."""
+    if layer.name == "raft":
+        return _small_raft()
+    if layer.name == "etcd":
+        from wavetank.model.etcd.cluster import EtcdConfig
+
+        raft = evolve(_small_raft(), members=1, proposals=0)
+        return EtcdConfig(clients=1, requests=1, watches=0, keys=("a",), raft=raft)
+    if layer.name in CLUSTER_MODELS:
+        if layer.name != "full":
+            default = layer.config()
+            small = _small_cluster(default, **sizes)
+            services = [each for each in default.objects if type(each).__name__ == "Service"]
+            return evolve(small, objects=(*small.objects, *services[: layer.name == "network"]))
+        kube = _small_cluster(type(layer.config().kube)(), **sizes)
+        return layer.config(kube, evolve(_small_raft(), members=1, proposals=0))
+    return layer.config()
+
+
+def _small_cluster(default: Any, nodes: int = 1, pods: int = 0, replicas: int | None = None) -> Any:
+    from wavetank.model.api.meta import ObjectMeta
+    from wavetank.model.api.pod import Pod
+    from wavetank.model.cluster.config import example_node, web_deployment
+
+    web = web_deployment(int(not pods) if replicas is None else replicas)
+    bound = evolve(web.spec.template.spec, node_name="n1")
+    bare = [Pod(ObjectMeta(f"p{n + 1}"), bound) for n in range(pods)]
+    return evolve(
+        default,
+        nodes=tuple(example_node(f"n{n + 1}", "zone-a") for n in range(nodes)),
+        objects=(*([web] if web.spec.replicas else []), *bare),
+        wishes=0,
+        faults=FrozenMap(),
+        warm_up=0,
+    )
+
+
+def _small_raft() -> Any:
+    from wavetank.model.raft.group.config import REPLICATION_ONLY
+
+    return evolve(REPLICATION_ONLY, terms=1, proposals=1, link_capacity=2, faults=FrozenMap())
+
+
+def apply_bounds(layer: Model[Any], words: Iterable[str], config: Any = None) -> Any:
+    """Apply ``name=value`` bounds to ``config``, or to the model's minimal configuration.
+
+    A name refers to a configuration field, a nested field (``raft.terms``, or ``terms`` if that is
+    unambiguous), or a fault (``crash=1`` or ``crashes=1``). Raises ``BadInput``.
+    """
+    if config is None:
+        sizes, words = _parse_counts(
+            words, CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ()
+        )
+        config = small_config(layer, **sizes)
+    data = to_json_data(config)
+    paths = dict(_bound_paths(layer, config))
+    for word in words:
+        name, equals, text = word.partition("=")
+        if not equals or not text:
+            raise BadInput(f"{truncate_name(word)!r}: expected NAME=VALUE, such as members=3")
+        for spelling in (
+            name,
+            name.replace("_", " "),
+            name.removesuffix("s"),
+            name.removesuffix("es"),
+        ):
+            if found := [path for path in paths if f".{path}".endswith(f".{spelling}")]:
+                name = spelling
+                break
+        found = [path for path in found if _has_effect(layer, config, paths[path])]
+        if name in found:
+            found = [name]
+        if not found:
+            raise BadInput(
+                f"{truncate_name(word)}: the {layer.name} model has no setting "
+                f"{truncate_name(name)!r}{did_you_mean(name, _setting_names(layer, config))}; "
+                f"`wavetank models {layer.name}` lists them"
+            )
+        if len(found) > 1:
+            raise BadInput(f"{truncate_name(word)} is ambiguous; choose from: {', '.join(found)}")
+        _set_at_path(data, paths[found[0]], _parse_value(text))
+    try:
+        config = from_json_data(layer.config, data, "settings", "$")
+        check_config(layer, config, "settings")
+    except BadInput as error:  # the user wrote no JSON, so leave out the path's root
+        raise BadInput(
+            re.sub(r"^settings: \$(\.config)?\.?", "setting ", str(error)).replace(
+                "setting :", "settings:"
+            )
+        ) from None
+    return config
+
+
+def default_settings(layer: Model[Any]) -> dict[str, str]:
+    """Return what ``NAME=VALUE`` can set in a model apart from faults, with the default values."""
+    sizes = {}
+    config = layer.config()
+    if layer.name in CLUSTER_MODELS and (cluster := cluster_config(config)):
+        replicas = next(o.spec.replicas for o in cluster.objects if hasattr(o, "spec"))  # web
+        sizes = {"nodes": str(len(cluster.nodes)), "replicas": str(replicas), "pods": "0"}
+    return sizes | dict(_scalar_settings(config))
+
+
+def _scalar_settings(config: Any, prefix: str = "") -> Iterator[tuple[str, str]]:
+    for field in attrs.fields(type(config)):
+        name, value = SETTING_LABELS.get(field.name, field.name), getattr(config, field.name)
+        if attrs.has(type(value)):
+            yield from _scalar_settings(value, f"{prefix}{name}.") if name != "flags" else ()
+        elif isinstance(value, int) or (value is None and str(field.type) == "int | None"):
+            yield f"{prefix}{name}", str(value).lower()
+        elif value and isinstance(value, str | Enum):
+            yield f"{prefix}{name}", str(to_json_data(value))
+
+
+def _setting_names(layer: Model[Any], config: Any) -> list[str]:
+    """Return the unqualified names of all settings and faults, for suggestions."""
+    faults = (fault_label(row.fault) for row in layer.rules if row.fault)
+    fields = (name.rpartition(".")[2] for name, _ in _scalar_settings(config))
+    return [*faults, *fields, *(CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ())]
+
+
+def apply_settings(layer: Model[Any], words: Iterable[str], config: Any) -> Any:
+    """Apply ``name=value`` settings to a full-size configuration, as a hunt does.
+
+    The names are those of :func:`apply_bounds`. ``nodes``, ``replicas`` and ``pods`` resize the
+    example cluster. Raises ``BadInput``.
+    """
+    sizes, words = _parse_counts(words, CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ())
+    if sizes and layer.name == "full":
+        config = evolve(config, kube=_resized_cluster(config.kube, **sizes))
+    elif sizes:
+        config = _resized_cluster(config, **sizes)
+    return apply_bounds(layer, words, config) if words else config
+
+
+def _resized_cluster(
+    config: Any, nodes: int | None = None, pods: int = 0, replicas: int | None = None
+) -> Any:
+    """Return the cluster with that many nodes, extra bare pods, and replicas per Deployment."""
+    from wavetank.model.api.workloads import Deployment
+    from wavetank.model.cluster.config import example_node
+
+    if nodes is not None:
+        generated = (example_node(f"n{n + 1}", f"zone-{'abc'[n % 3]}") for n in range(nodes))
+        config = evolve(config, nodes=tuple(generated))
+    objects = [
+        evolve(each, spec=evolve(each.spec, replicas=replicas))
+        if isinstance(each, Deployment) and replicas is not None
+        else each
+        for each in config.objects
+    ]
+    return evolve(config, objects=(*objects, *_small_cluster(config, 1, pods, 0).objects))
+
+
+def _set_at_path(data: Any, path: tuple[str, ...], value: Any) -> None:
+    for part in path[:-1]:
+        data = data[part]
+    data[path[-1]] = value
+
+
+def _has_effect(layer: Model[Any], config: Any, path: tuple[str, ...]) -> bool:
+    """Return False for a fault limit of a nested configuration that enables no rule."""
+    if len(path) < 3 or path[-2] != "faults":
+        return True
+    if layer.name == "full":
+        return fault_owner(layer, config, path[-1]) == path[0]
+    _set_at_path(data := to_json_data(config), path, 1)
+    start = layer.start(from_json_data(layer.config, data, "settings", "$"))
+    return any(row.fault == path[-1] and row.allowed(start) for row in layer.rules)
+
+
+def _parse_value(text: str) -> Any:
+    """Parse a bound's value as a boolean, None, an integer or else a string."""
+    known = {"true": True, "false": False, "none": None}
+    if text.lower() in known:
+        return known[text.lower()]
+    return int(text) if text.isascii() and text.removeprefix("-").isdigit() else text
+
+
+def _bound_paths(
+    layer: Model[Any], config: Any, path: tuple[str, ...] = ()
+) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """Yield the name of each available bound and its path in the serialized configuration.
+
+    A fault is listed under the name of its fault limit and of each action that counts against it.
+    """
+    prefix = "".join(f"{part}." for part in path)
+    for name, value in attrs.asdict(config, recurse=False).items():
+        if name == "faults" and isinstance(value, FrozenMap):
+            for row in layer.rules:
+                if row.fault is not None:
+                    for alias in (row.fault, fault_label(row.fault), row.name.rpartition(".")[2]):
+                        yield f"{prefix}{alias}", (*path, name, row.fault)
+        elif not attrs.has(type(value)):
+            for alias in {name, SETTING_LABELS.get(name, name)}:
+                yield f"{prefix}{alias}", (*path, name)
+        elif name != "flags":
+            yield from _bound_paths(layer, value, (*path, name))

@@ -1,0 +1,69 @@
+"""Shortens a failing schedule, which has hundreds of small steps, to an ordinary counterexample."""
+
+from __future__ import annotations
+
+from itertools import accumulate
+from time import monotonic
+
+from wavetank.core.runs.run import Run, state_after
+from wavetank.core.runs.shrink import shrink
+from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.interface import Action, Model
+from wavetank.model.sorts import ProcessName
+from wavetank.search.explore.delays.scheduler import process_of
+
+
+def shorten(run: Run[ControlPlane], seconds: float) -> Run[ControlPlane]:
+    """Return a shorter run with the same violation, the best one after ``seconds`` or Ctrl-C."""
+    until, invariant = monotonic() + seconds, run.findings[0].invariant
+    try:
+        bundled = run if invariant in IMPLICIT_INVARIANTS else _replay(run, _bundle_turns(run))
+    except KeyboardInterrupt:
+        return run
+    if not bundled.findings or bundled.findings[0].invariant != invariant:
+        bundled = run
+    shrunk = shrink(bundled, enough=lambda: monotonic() > until).run
+    # A livelock is a violation, whereas an exceeded bound is undecided.
+    return run if _is_undecided(shrunk) and not _is_undecided(run) else shrunk
+
+
+def _is_undecided(run: Run[ControlPlane]) -> bool:
+    return run.calm is not None and run.calm.verdict == "not_reached"
+
+
+def _replay(run: Run[ControlPlane], actions: list[Action]) -> Run[ControlPlane]:
+    again = Run(run.layer, run.config, run.checker)
+    if not (again.findings or again.follow(actions)) and run.calm is not None:
+        again.settle()
+    return again
+
+
+def _bundle_turns(run: Run[ControlPlane]) -> list[Action]:
+    """Replace small steps with a ``CatchUp`` wherever that leads to the same state."""
+    layer, actions = run.layer, run.actions
+    start = layer.start(run.config)
+    states = list(accumulate(actions, lambda w, a: state_after(layer, w, a), initial=start))
+    bundled: list[Action] = []
+    at = 0
+    while at < len(actions):
+        process = next(filter(None, map(process_of, actions[at:])), None)
+        # The last action stays as it is: it may be a small step that violates the invariant.
+        length = _turn_length(layer, process, states[at:-1]) if process else 0
+        bundled.append(CatchUp(process) if process and length > 1 else actions[at])
+        at += max(length, 1)
+    return bundled
+
+
+def _turn_length(
+    layer: Model[ControlPlane], process: ProcessName, states: list[ControlPlane]
+) -> int:
+    """Return the number of steps of a ``CatchUp`` that passes through ``states``, or else 0."""
+    if process not in states[0].processes or layer.why_not(states[0], CatchUp(process)):
+        return 0
+    length = 0
+    for length, (_, moved) in enumerate(layer.transitions(states[0], CatchUp(process)), 1):
+        if length == len(states) or moved.world != states[length]:
+            return 0
+    return length

@@ -1,0 +1,299 @@
+"""Runs every schedule with at most N deviations: first none, then each single one, then pairs.
+
+A schedule proceeds as follows. The fair scheduler runs until the cluster is at rest. If an
+``eventually`` invariant does not hold yet or a lane is still delayed, ten seconds pass and it runs
+again. Otherwise the cluster has converged: the user makes the next operation, each possible one in
+a schedule of its own, or if none is left, recovery checks that the cluster stays converged.
+
+Two schedules are merged only if the whole state, the ghost variables, the monitors, the scheduler's
+position and the number of deviations left are equal, because then they have the same continuations.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from math import inf
+from time import monotonic
+from typing import Any
+
+from attrs import define, field
+
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.defect import Defect
+from wavetank.core.extensions import invariants_for
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_failures import hang_watchdog
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.trace import Trace
+from wavetank.core.variants.restrictions import USER_OPERATIONS
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action, Row
+from wavetank.search.explore.delays.counterexample import shorten
+from wavetank.search.explore.delays.deviations import Deviation, deviations_at
+from wavetank.search.explore.delays.scheduler import FairScheduler
+from wavetank.search.explore.direct_space import initial_search_state
+from wavetank.search.explore.fingerprints import Fingerprinter, collision_bound
+from wavetank.search.explore.space import SearchProblem, ViolationFound
+
+ROUND = PassTime(10)
+"""The time that passes while a cluster at rest has not converged, as in one calm round."""
+
+MIN_SHRINK_SECONDS, MAX_SHRINK_SECONDS = 5.0, 60.0
+"""Limits on shrinking, which otherwise gets the time that the search has left."""
+
+
+@define
+class DelayResult:
+    """The progress and the result of a delay-bounded search.
+
+    - ``question``, ``delays``: what is searched, and the bound on deviations.
+    - ``delay_seconds``: the duration of the additional, long delays; 0 for none.
+    - ``schedules``: the number of schedules run so far with exactly 0, 1, ... deviations.
+    - ``finished``: the largest bound for which every schedule has been run, or None.
+    - ``merged``: how many schedules ended early, in a state that another had reached.
+    - ``unconverged``: how many exceeded the liveness bound with no counterexample to report.
+    - ``steps``: the number of steps taken, not counting recovery phases.
+    - ``length``: the number of steps in the fault-free runs.
+    - ``position``: how many of those have had all their deviations tried under the current bound.
+    - ``operations``: the user operations that were made.
+    - ``faults``: the fault budgets that were used.
+    - ``collision``: an upper bound on the probability that two states shared a fingerprint.
+    - ``stopped``: ``seconds`` or ``interrupted`` if the search was cut short, otherwise "".
+    - ``trace``, ``deviations``: the shrunk counterexample, and the deviations that led to it.
+    """
+
+    question: SearchProblem
+    delays: int
+    delay_seconds: int = 0
+    schedules: list[int] = field(factory=list)
+    finished: int | None = None
+    merged: int = 0
+    unconverged: int = 0
+    steps: int = 0
+    length: int = 0
+    position: int = 0
+    operations: list[Action] = field(factory=list)
+    faults: set[str] = field(factory=set)
+    collision: float = 0.0
+    seconds: float = 0.0
+    stopped: str = ""
+    trace: Trace | None = None
+    deviations: tuple[Deviation, ...] = ()
+
+    @property
+    def verdict(self) -> str:
+        """``held`` for every schedule within the bound, ``violated`` or ``undecided``."""
+        if self.trace is not None:
+            return "undecided" if self.trace.verdict == "not_reached" else "violated"
+        return "held" if self.finished == self.delays and not self.unconverged else "undecided"
+
+
+def is_user_operation(rule: Row[Any]) -> bool:
+    """Return whether the rule is one of the operations that ``--user-operations`` selects."""
+    return rule.name in USER_OPERATIONS.values()
+
+
+def explore_delays(
+    question: SearchProblem,
+    delays: int,
+    *,
+    delay_seconds: int = 0,
+    defect: Defect | None = None,
+    seconds: float | None = None,
+    on_progress: Callable[[DelayResult], None] = lambda result: None,
+) -> DelayResult:
+    """Run every schedule of a cluster with at most ``delays`` deviations, until one fails.
+
+    The search stops after ``seconds`` or on an interrupt, with the result so far. ``on_progress``
+    is called after each schedule, and once more when a counterexample is about to be shrunk. Raises
+    ``BadInput`` if the model is not supported or the fault-free run is empty.
+    """
+    if not isinstance(question.layer.start(question.config), ControlPlane):
+        raise BadInput(f"--delays needs the kube or network model, not {question.layer.name}")
+    result, began = DelayResult(question, delays, delay_seconds), monotonic()
+    deadline = inf if seconds is None else began + seconds
+    with put_back(defect), hang_watchdog():
+        try:
+            with defer_interrupts() as interrupts:
+                _Search(result, deadline, interrupts, on_progress).run()
+        except _Stopped as stopped:
+            result.stopped = stopped.reason
+        except _Failed as failed:
+            result.deviations = failed.deviations
+            result.trace = build_trace(failed.run, defect, "explore", None)
+            on_progress(result)
+            left = min(max(deadline - monotonic(), MIN_SHRINK_SECONDS), MAX_SHRINK_SECONDS)
+            result.trace = build_trace(shorten(failed.run, left), defect, "explore", None)
+    result.seconds = monotonic() - began
+    return result
+
+
+class _Stopped(Exception):
+    def __init__(self, reason: str) -> None:
+        self.reason = reason
+
+
+class _Failed(Exception):
+    def __init__(self, run: Run[ControlPlane], deviations: tuple[Deviation, ...]) -> None:
+        self.run, self.deviations = run, deviations
+
+
+class _Search:
+    """Iterative deepening on the number of deviations. It records its progress in ``result``."""
+
+    def __init__(
+        self,
+        result: DelayResult,
+        deadline: float,
+        interrupts: list[int],
+        on_progress: Callable[[DelayResult], None],
+    ) -> None:
+        self.result, self.deadline = result, deadline
+        self.interrupts, self.on_progress = interrupts, on_progress
+        layer, rules = result.question.layer, result.question.rules
+        self.faults = [rule for rule in rules if rule.fault]
+        self.operations = [rule for rule in rules if is_user_operation(rule)]
+        # All liveness invariants define convergence, even if only some invariants are checked.
+        selected = result.question.invariants
+        liveness = [each for each in invariants_for(layer) if each.kind is Kind.EVENTUALLY]
+        self.selected: Checker[ControlPlane] = Checker.of(layer, selected)
+        self.checker: Checker[ControlPlane] = Checker.of(
+            layer, dict.fromkeys((*selected, *liveness))
+        )
+        self.visited: set[int] = set()
+        self.fingerprint = Fingerprinter()
+
+    def run(self) -> None:
+        result, start = self.result, self._start()
+        for bound in range(result.delays + 1):
+            result.schedules.append(0)
+            result.position = 0
+            self._follow(FairScheduler(Run.resume(start)), (), bound)
+            if not bound:
+                self._reject_empty_run(start.world)
+                result.length = result.position
+            result.finished = bound
+
+    def _start(self) -> Run[ControlPlane]:
+        question = self.result.question
+        run = Run(question.layer, question.config, self.checker)
+        with suppress(ViolationFound):
+            initial_search_state(question)  # rejects a prefix that cannot be taken
+        if run.findings or run.follow(question.after):
+            self.result.schedules.append(1)
+            raise _Failed(run, ())
+        return run
+
+    def _reject_empty_run(self, plane: ControlPlane) -> None:
+        if plane.wishes and not self.result.operations and not self.result.unconverged:
+            raise BadInput(
+                "none of the allowed user operations applies to the converged cluster; "
+                "check --user-operations, --only and --without"
+            )
+        if not self.result.position:
+            raise BadInput(
+                "the cluster has already converged, so there is no step to deviate from; "
+                "add a user operation, as in --user-operations rollout"
+            )
+
+    def _follow(self, scheduler: FairScheduler, made: tuple[Deviation, ...], left: int) -> None:
+        """Run every continuation of a schedule that has exactly ``left`` more deviations."""
+        run, result = scheduler.run, self.result
+        is_merge_point = bool(made)
+        while not run.findings:
+            if self.interrupts or monotonic() > self.deadline:
+                raise _Stopped("interrupted" if self.interrupts else "seconds")
+            step = scheduler.next_step()
+            if step is None or is_merge_point:
+                is_merge_point = False
+                if self._is_visited(scheduler, left):
+                    result.merged += not left
+                    return self._count(made, left)
+            if step is not None:
+                deviations = deviations_at(run.world, step, self.faults, result.delay_seconds)
+                for deviation in deviations if left else ():
+                    self._deviate(scheduler.fork(), deviation, made, left)
+                scheduler.take(step)
+                result.steps += 1
+                result.position += not made
+                continue
+            if not scheduler.delayed:
+                bound = self._liveness_bound(run)
+                if scheduler.is_exhausted or (bound is not None and scheduler.rounds >= bound):
+                    return self._finish(run, made, left, has_converged=False)
+                if bound is None:
+                    return self._operate(scheduler, made, left)
+                scheduler.rounds += 1
+            run.step(ROUND)
+            scheduler.wake()
+        return self._fail(run, made)
+
+    def _liveness_bound(self, run: Run[ControlPlane]) -> int | None:
+        """Return the smallest bound of a liveness invariant that does not hold, or None."""
+        statuses = self.checker.reached(run.world, run.readings)
+        unmet = [each.invariant.name for each in statuses if each.missing]
+        return min(map(self.checker.bounds(run.world).__getitem__, unmet)) if unmet else None
+
+    def _deviate(
+        self, scheduler: FairScheduler, deviation: Deviation, made: tuple[Deviation, ...], left: int
+    ) -> None:
+        row = deviation.fault and scheduler.run.layer.rule_of(deviation.fault)
+        if row and row.fault:
+            self.result.faults.add(row.fault)
+        deviation.apply(scheduler)
+        self._follow(scheduler, (*made, deviation), left - 1)
+
+    def _operate(self, scheduler: FairScheduler, made: tuple[Deviation, ...], left: int) -> None:
+        """Continue from a converged cluster with each user operation, or finish if it has none."""
+        plane = scheduler.run.world
+        operations = [each for rule in self.operations for each in rule.enabled(plane)]
+        for operation in operations:
+            if operation not in self.result.operations:
+                self.result.operations.append(operation)
+            branch = scheduler.fork()
+            branch.run.step(operation)
+            branch.rounds = 0
+            branch.wake()
+            self._follow(branch, made, left)
+        if not operations:
+            self._finish(scheduler.run, made, left, has_converged=True)
+
+    def _finish(
+        self, run: Run[ControlPlane], made: tuple[Deviation, ...], left: int, *, has_converged: bool
+    ) -> None:
+        """Run the recovery phase at the end of a schedule, unless a smaller bound already has."""
+        if left:
+            return
+        end = Run.resume(run)
+        if end.settle() and end.calm and end.findings[0].invariant not in self.selected.invariants:
+            has_converged, end = False, Run.resume(run)
+            end.use_checker(self.selected, end.readings)
+            end.settle()
+        if end.findings:
+            self._fail(end, made)
+        self.result.unconverged += not has_converged
+        self._count(made, left)
+
+    def _is_visited(self, scheduler: FairScheduler, left: int) -> bool:
+        """Record the state; return whether its continuations have already been run."""
+        key = self.fingerprint(*scheduler.state(), left)
+        if key in self.visited:
+            return True
+        self.visited.add(key)
+        self.result.collision = collision_bound(len(self.visited))
+        return False
+
+    def _count(self, made: tuple[Deviation, ...], left: int) -> None:
+        if not left:
+            self.result.schedules[len(made)] += 1
+            self.on_progress(self.result)
+
+    def _fail(self, run: Run[ControlPlane], made: tuple[Deviation, ...]) -> None:
+        self.result.schedules[len(made)] += 1
+        raise _Failed(run, made)

@@ -1,0 +1,234 @@
+"""Generic state space that memoizes each transition on the parts of the state that it reads.
+
+``Model.parts`` defines how a state is split into parts; the remainder is its *frame*. Monitors and
+ghost variables are two more parts. A search state is encoded as one integer, with a bit field for
+the id of each part's value, so a transition is an integer delta. A step and its invariants are
+first evaluated with a placeholder for every part. Each part that they access is then filled in, and
+they are evaluated again. The table for an action is therefore a decision tree that tests one part
+at each level.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import partial
+from typing import Any, NamedTuple
+
+from wavetank.model.interface import Action, Rule
+from wavetank.search.explore.direct_space import DirectSpace, SearchState
+from wavetank.search.explore.fingerprints import Fingerprinter, Interner, MemoTable
+from wavetank.search.explore.placeholders import PlaceholderAccessed, placeholder_for
+from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
+from wavetank.search.explore.state_parts import Path, StateSplitter
+from wavetank.search.explore.symmetry import Renamings, SymmetryLanes, check_symmetry
+
+FIELD_BITS = 32
+
+MAX_GUARD_PARTS, MAX_STEP_PARTS = 3, 10
+"""Maximum number of parts in the memo key of a guard and of a step. One that reads more is
+evaluated every time, because cache hits would be rare.
+"""
+
+NOT_MEMOIZED: Any = object()
+UNKNOWN: Any = object()
+
+
+class DecisionNode(NamedTuple):
+    """A decision tree node: it tests the part in ``field``; ``then`` maps value ids to subtrees."""
+
+    field: int
+    then: dict[int, Any]
+
+
+class MemoizedSpace(StateSpace):
+    """State space of any model, encoded as integers: symmetry lanes, then frame, then parts."""
+
+    name = "by tables over parts"
+    batch = 16
+
+    def __init__(self, question: SearchProblem, renamings: Renamings | None = None) -> None:
+        super().__init__()
+        self.plain = DirectSpace(question, renamings)
+        self.taken = self.plain.taken
+        self.renamings = renamings
+        self.frames = StateSplitter(question.layer)
+        self.lanes = SymmetryLanes(1 if renamings is None else len(renamings.all))
+        self.field = Interner[Path]()
+        self.field(())
+        self.numbers = MemoTable[int, Interner[Any]](lambda field: Interner(FIELD_BITS))
+        self._weights = MemoTable(self._weight)
+        self._fingerprint = Fingerprinter()
+        self._hidden = MemoTable[int, SearchState](
+            lambda frame: self._joined(frame, placeholder_for)
+        )
+        self._tables = MemoTable[Hashable, DecisionNode](lambda asked: DecisionNode(0, {}))
+        self._last: tuple[Any, Any] = (None, None)
+
+    def _weight(self, part: tuple[int, int]) -> int:
+        """Return a part's contribution to an encoded state, given its field and value id."""
+        field, number = part
+        path, value = self.field.values[field], self.numbers[field].values[number]
+        twins = [(path, value)]
+        if self.renamings is not None:
+            twins = self.frames.twins(self.renamings, path, value)
+        lanes = self.lanes.of(self._fingerprint(*twin) for twin in twins)
+        return lanes + (number << self.lanes.bits + FIELD_BITS * field)
+
+    def _weight_of(self, path: Path, value: Any) -> int:
+        field = self.field(path)
+        return self._weights[field, self.numbers[field](value)]
+
+    def number(self, place: SearchState) -> int:
+        """Encode a search state as an integer."""
+        return sum(self._weight_of(*part) for part in self.frames.apart(place).items())
+
+    def _fields(self, place: int) -> Sequence[int]:
+        size = len(self.field.values) * FIELD_BITS // 8
+        return memoryview((place >> self.lanes.bits).to_bytes(size, "little")).cast("I")
+
+    def _joined(self, frame: int, part: Callable[[Path], Any]) -> SearchState:
+        return self.frames.joined(self.numbers[0].values[frame], part)
+
+    def _value(self, fields: Sequence[int], path: Path) -> Any:
+        field = self.field(path)
+        return self.numbers[field].values[fields[field]]
+
+    def _whole(self, fields: Sequence[int]) -> SearchState:
+        if self._last[0] is not fields:
+            self._last = fields, self._joined(fields[0], partial(self._value, fields))
+        whole: SearchState = self._last[1]
+        return whole
+
+    def first(self) -> int:
+        """Return the initial state."""
+        return self.number(self.plain.first())
+
+    def steps(self, place: int) -> Iterator[tuple[Action, int]]:
+        """Yield every enabled small step, in the order of the model's rules."""
+        fields = self._fields(place)
+        for rule in self.plain.rules:
+            for action in self._looked_up(fields, rule, None):
+                difference = self._looked_up(fields, rule, action)
+                if difference is not None:
+                    yield action, place + difference
+
+    def _looked_up(self, fields: Sequence[int], rule: Rule[Any], action: Action | None) -> Any:
+        """Return the delta of ``action``, or the rule's enabled actions if ``action`` is None."""
+        entry = self._tables[rule.name if action is None else action]
+        path_nodes = []
+        while type(entry) is DecisionNode:
+            path_nodes.append(entry)
+            entry = entry.then.get(fields[entry.field], UNKNOWN)
+        if entry is UNKNOWN:
+            entry = self._tabulate(fields, rule, action, path_nodes)
+        if entry is NOT_MEMOIZED:
+            return self._asked(self._whole(fields), rule, action)
+        return entry
+
+    def _tabulate(
+        self,
+        fields: Sequence[int],
+        rule: Rule[Any],
+        action: Action | None,
+        path_nodes: list[DecisionNode],
+    ) -> Any:
+        """Evaluate with as few real parts as possible, and store the result at the end of
+        ``path_nodes``.
+        """
+        self.checks["tables"] += 1
+        paths = [self.field.values[fork.field] for fork in path_nodes[1:]]
+        partial_state = self._hidden[fields[0]]
+        touches = None if action is None or rule.touches is None else rule.touches(action)
+        declared = [] if touches is None else self.frames.named(partial_state, touches)
+        paths += [path for path in declared if path not in paths]
+        filled, result = 0, NOT_MEMOIZED
+        while result is NOT_MEMOIZED and len(paths) <= (
+            MAX_GUARD_PARTS if action is None else MAX_STEP_PARTS
+        ):
+            for path in paths[filled:]:
+                partial_state = self.frames.put(partial_state, path, self._value(fields, path))
+            filled = len(paths)
+            try:
+                result = self._asked(partial_state, rule, action)
+            except PlaceholderAccessed as further:
+                if further.part in paths:
+                    raise ReductionFailed(
+                        "tables", f"{rule.name} keeps a reference to a state from an earlier call"
+                    ) from None
+                paths.append(further.part)
+            except Exception:  # evaluating the full state shows if a placeholder caused this
+                break
+        if touches is not None and action is not None and len(paths) > len(declared):
+            self._check_touches(fields, rule, action, declared)
+        fork = path_nodes[-1]
+        if result is NOT_MEMOIZED and action is None:
+            fork, paths = path_nodes[0], []
+        for path in paths[len(path_nodes) - 1 :]:
+            fork = fork.then.setdefault(fields[fork.field], DecisionNode(self.field(path), {}))
+        fork.then[fields[fork.field]] = result
+        return result
+
+    def _check_touches(
+        self, fields: Sequence[int], rule: Rule[Any], action: Action, declared: list[Path]
+    ) -> None:
+        """Add a remark if the step itself, not an invariant, reads more than its rule declares."""
+        partial_state = self._hidden[fields[0]]
+        for path in declared:
+            partial_state = self.frames.put(partial_state, path, self._value(fields, path))
+        try:
+            rule.step(partial_state.world, action)
+        except PlaceholderAccessed as further:
+            name = self.frames.name_of(further.part)
+            self.remarks.add(
+                f"{rule.name} also accesses {name}, which it does not declare; the search "
+                "included it"
+            )
+        except Exception:  # reported when the step runs on the full state
+            return
+
+    def _asked(self, state: SearchState, rule: Rule[Any], action: Action | None) -> Any:
+        if action is None:
+            return tuple(rule.enabled(state.world))
+        successor = self.plain.step(state, rule, action)
+        if successor is None:
+            return None
+        removed, added = self.frames.changes(state, successor)
+        return sum(self._weight_of(*part) for part in added) - sum(
+            self._weight_of(*part) for part in removed
+        )
+
+    def after(self, places: Sequence[int]) -> list[list[int]]:
+        """Return the successors of each state, and check symmetry where a check is due.
+
+        The check runs even if all lookups hit, because a symmetric state may read more parts.
+        """
+        successors = []
+        try:
+            for place in places:
+                successors += super().after([place])
+                if self.renamings is not None and self.renamings.is_due():
+                    twins = self.plain.twins(self._whole(self._fields(place)))
+                    check_symmetry(self, place, map(self.number, twins))
+        except PlaceholderAccessed:
+            raise ReductionFailed(
+                "tables", "a step keeps a reference to a state from an earlier call"
+            ) from None
+        return successors
+
+    def look_again(self, place: int) -> None:
+        """Cross-check the tables against the model's rules in this state."""
+        try:
+            steps = self.plain.steps(self._whole(self._fields(place)))
+            is_same = [(a, self.number(then)) for a, then in steps] == list(self.steps(place))
+        except (ViolationFound, PlaceholderAccessed):
+            is_same = False
+        if not is_same:
+            raise ReductionFailed(
+                "tables", "cached successors differ from those that the rules compute"
+            )
+        self.plain.look_again(self._whole(self._fields(place)))
+
+    def fingerprints(self, places: Sequence[int]) -> list[int]:
+        """Return the smallest symmetry lane of each state."""
+        lanes = (1 << self.lanes.bits) - 1
+        return self.lanes.least([place & lanes for place in places])

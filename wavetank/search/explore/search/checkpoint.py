@@ -1,0 +1,219 @@
+"""Checkpoints: an exhaustive search saved on disk, so that it can resume after any interruption.
+
+The folder holds the trail files, which are append-only, and the file ``checkpoint``, which is
+replaced atomically. That file has a line of JSON with the lengths of the trail files, the record
+numbers of the states in the frontier, and a CRC. No state is stored, so nothing in it is executed.
+
+Saved results are valid only for the code that computed them. Within one version of wavetank, a
+checkpoint of different code is rejected. A checkpoint of the same search by another version is
+re-verified: its files move to a subfolder, and the search visits its states again before it
+continues.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import zlib
+from array import array
+from collections.abc import Sequence
+from pathlib import Path
+from typing import IO, Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.platforms import require_posix
+from wavetank.search.explore.search.parent_log import RECORD, Frontier, ParentLog
+from wavetank.version import __version__
+
+CHECKPOINT_FILE = "checkpoint"
+
+CHECKPOINT_VERSION = 2
+"""The file format. Format 1, of wavetank 0.1.0, recorded neither itself nor the release."""
+
+
+class Checkpoint:
+    """The checkpoint in ``folder`` of the search that ``about`` describes as JSON data.
+
+    - ``saved``: the saved counts; empty for a new search.
+    - ``waiting``: the record numbers of the saved frontier, by depth.
+    - ``method``: the search's reductions, which a resumed search must keep.
+    - ``inherited``: the number of states in a checkpoint of another version that is being
+      re-verified, otherwise 0. ``inherited_from``: that version.
+
+    Raises ``BadInput`` if the folder is in use or holds anything else.
+    """
+
+    def __init__(self, folder: Path, about: dict[str, Any]) -> None:
+        self.folder, self.about = folder, json.loads(json.dumps(about))
+        self.inherited, self.inherited_from = 0, ""
+        self.begin_again({})
+        require_posix("--checkpoint")
+        folder.mkdir(parents=True, exist_ok=True)
+        if not (folder / f"{CHECKPOINT_FILE}.lock").exists() and any(folder.iterdir()):
+            raise self._bad("the directory contains other files; use a new or empty directory")
+        self._lock = (folder / f"{CHECKPOINT_FILE}.lock").open("ab")
+        try:
+            self._read()
+        except BaseException:
+            self.close()
+            raise
+
+    def close(self) -> None:
+        """Release the lock on the folder."""
+        self._lock.close()
+
+    def begin_again(self, method: dict[str, Any]) -> None:
+        """Discard the saved progress, so that the search restarts with ``method``."""
+        if method:
+            (self.folder / CHECKPOINT_FILE).unlink(missing_ok=True)
+        self.method = method
+        self.saved: dict[str, Any] = {}
+        self.waiting: dict[int, array[int]] = {}
+        self._trails: list[tuple[int, int]] = []
+
+    def _bad(self, why: str) -> BadInput:
+        return BadInput(f"--checkpoint {self.folder}: {why}")
+
+    def _damaged(self, name: str) -> BadInput:
+        return self._bad(f"{name} is corrupt; restart the search in a new directory")
+
+    def _read(self) -> None:
+        import fcntl
+
+        try:
+            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise self._bad("the directory is in use by another search") from None
+        if not (self.folder / CHECKPOINT_FILE).exists():
+            return
+        content = (self.folder / CHECKPOINT_FILE).read_bytes()
+        if len(content) <= 4 or content[-4:] != zlib.crc32(content[:-4]).to_bytes(4):
+            raise self._damaged(CHECKPOINT_FILE)
+        line, _, rest = content[:-4].partition(b"\n")
+        head, numbers = json.loads(line), array("Q", rest)
+        if head.get("version", 1) > CHECKPOINT_VERSION:
+            raise self._bad(
+                "the checkpoint was written by a newer wavetank; upgrade, or use a new directory"
+            )
+        self.inherited, self.inherited_from = head.get("inherited", (0, ""))
+        release = head.get("wavetank", "0.1.0")
+        other = _differences(head["about"], self.about)
+        if release != __version__ and "code" in other:
+            other.remove("code")
+            if set(head["about"]["invariants"]) < set(self.about["invariants"]):
+                other.remove("invariants")  # a release may add invariants
+            if not other:
+                self._begin_verification(release, head["figures"].get("distinct", 0))
+                return
+        if "invariants" in other and "code" in other:
+            other.remove("code")  # which includes their order
+        if other:
+            raise self._bad(
+                f"the checkpoint belongs to a search with different {' and '.join(other)}; use a "
+                "new directory"
+            )
+        self.method, self.saved, self._trails = head["method"], head["figures"], head["trails"]
+        at = 0
+        for depth, count in head["waiting"]:
+            self.waiting.setdefault(depth, array("Q")).extend(numbers[at : at + count])
+            at += count
+
+    def _begin_verification(self, release: str, states: int) -> None:
+        """Move the files of another release aside, and save an empty search with their count."""
+        if states > self.inherited:
+            self.inherited, self.inherited_from = states, release
+        backup = self.folder / f"wavetank-{release}"
+        backup.mkdir(exist_ok=True)
+        for name in (CHECKPOINT_FILE, f"{CHECKPOINT_FILE}.lock"):
+            shutil.copyfile(self.folder / name, backup / name)
+        for path in list(self.folder.glob("trail-*")):
+            path.replace(backup / path.name)
+        self._write({}, [])
+
+    def files(self, workers: int) -> int:
+        """Return the number of trail files for a search with this many workers."""
+        self._trails += [(0, 0)] * (workers - len(self._trails))
+        return len(self._trails)
+
+    def open(self, worker: int) -> IO[bytes]:
+        """Open a worker's trail file, truncated to its length at the last save."""
+        path, (length, checksum) = self.folder / f"trail-{worker}", self._trails[worker]
+        file = path.open("a+b")
+        file.truncate(length * RECORD.size)
+        if _extend_checksum(file, 0, 0) != checksum:
+            file.close()
+            raise self._damaged(path.name)
+        return file
+
+    def save(self, trail: ParentLog, waiting: list[Frontier], figures: dict[str, Any]) -> None:
+        """Sync the trail files, then replace the checkpoint file atomically."""
+        for worker, (file, length) in enumerate(zip(trail.files, trail.lengths(), strict=True)):
+            os.fsync(file.fileno())
+            self._trails[worker] = length, _extend_checksum(file, *self._trails[worker])
+        levels = [level for each in waiting for level in each.items()]
+        self._write(figures, levels)
+
+    def _write(self, figures: dict[str, Any], levels: list[tuple[int, Sequence[int]]]) -> None:
+        is_verified = bool(figures) and (figures["distinct"] >= self.inherited or not levels)
+        head = {
+            "version": CHECKPOINT_VERSION,
+            "wavetank": __version__,
+            "inherited": (0, "") if is_verified else (self.inherited, self.inherited_from),
+            "about": self.about,
+            "method": self.method,
+            "figures": figures,
+            "trails": self._trails,
+            "waiting": [(depth, len(numbers)) for depth, numbers in levels],
+        }
+        numbers = b"".join(array("Q", each) for _, each in levels)
+        content = json.dumps(head).encode() + b"\n" + numbers
+        fresh = self.folder / f"{CHECKPOINT_FILE}.new"
+        with fresh.open("wb") as out:
+            out.write(content + zlib.crc32(content).to_bytes(4))
+            out.flush()
+            os.fsync(out.fileno())
+        fresh.replace(self.folder / CHECKPOINT_FILE)
+
+
+def _differences(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
+    """Return the keys in which two descriptions of a search differ.
+
+    The order of the invariants and the class names in the actions follow from the code, which has
+    its own key. Configuration fields that a release has added match while they have their defaults.
+    """
+    wanted = dict(wanted)
+    if (settings := wanted.pop("settings", None)) is not None and "bounds" in saved:
+        model, config, further = wanted["bounds"]
+        wanted["bounds"] = [
+            model,
+            _without_new_defaults(config, saved["bounds"][1], settings),
+            further,
+        ]
+
+    def normalized(name: str, value: Any) -> Any:
+        if name == "actions" and isinstance(value, str):
+            return re.sub(r"\w+\((?=name=)", "(", value)
+        return sorted(value) if name == "invariants" and isinstance(value, list) else value
+
+    return [n for n, value in wanted.items() if normalized(n, saved.get(n)) != normalized(n, value)]
+
+
+def _without_new_defaults(config: Any, saved: Any, settings: Any) -> Any:
+    """Drop the fields that ``saved`` lacks, unless they are among the non-default ``settings``."""
+    if not all(isinstance(each, dict) for each in (config, saved, settings)):
+        return config
+    return {
+        name: _without_new_defaults(value, saved.get(name), settings.get(name, {}))
+        for name, value in config.items()
+        if name in saved or name in settings
+    }
+
+
+def _extend_checksum(file: IO[bytes], records: int, checksum: int) -> int:
+    """Return a file's CRC, given the ``checksum`` of its first ``records`` records."""
+    at = records * RECORD.size
+    while more := os.pread(file.fileno(), 1 << 20, at):
+        checksum, at = zlib.crc32(more, checksum), at + len(more)
+    return checksum

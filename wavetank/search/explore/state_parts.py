@@ -1,0 +1,210 @@
+"""Splits a search state into the parts that ``Model.parts`` declares, and reassembles it.
+
+A part is identified by its *path*: the fields, keys and indexes that lead to it. The *frame* is the
+state with a hole in place of each part, and has the empty path. None, True, False and enum members
+stay in the frame, because code compares them with ``is``, which a placeholder cannot intercept.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable
+from enum import Enum
+from types import NoneType
+from typing import Any
+
+import attrs
+
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.model.annotated import Fields, Hint, Items, Pairs, Places, structure
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Model
+from wavetank.search.explore.direct_space import SearchState
+from wavetank.search.explore.placeholders import is_placeholder
+from wavetank.search.explore.symmetry import Renamings
+
+Path = tuple[Hashable, ...]
+Part = tuple[Path, Any]
+SplitTree = dict[str, "SplitTree"]
+"""Tree of split points, keyed by field name or ``*`` for every item. An empty dict is a part."""
+
+
+class _Hole(Enum):
+    HOLE = "a part stands here"
+
+
+def _stays_in_frame(value: Any) -> bool:
+    return issubclass(type(value), (NoneType, bool, Enum)) and value is not _Hole.HOLE
+
+
+def _get_child(value: Any, key: Any) -> Any:
+    return value[key] if isinstance(value, tuple | FrozenMap) else getattr(value, key)
+
+
+def _replace_children(value: Any, changes: dict[Any, Any]) -> Any:
+    if isinstance(value, tuple):
+        return tuple([changes.get(at, item) for at, item in enumerate(value)])
+    return value.update(changes) if isinstance(value, FrozenMap) else evolve(value, **changes)
+
+
+def _child_keys(value: Any) -> Iterable[Any]:
+    if type(value) is tuple:
+        return range(len(value))
+    if isinstance(value, FrozenMap):
+        return value.keys()
+    return [each.name for each in getattr(value, "__attrs_attrs__", ()) if each.eq]
+
+
+class StateSplitter:
+    """Splits and reassembles the search states of one model."""
+
+    def __init__(self, layer: Model[Any]) -> None:
+        self.layer = layer
+        self.cuts: SplitTree = {"world": {}, "monitors": {}, "ghosts": {}}
+        for name in layer.parts:
+            cuts = self.cuts["world"]
+            for word in name.split("."):
+                cuts = cuts.setdefault(word, {})
+        self._hints: dict[Path, tuple[tuple[Hint, ...], Hint]] = {}
+
+    def _mapped(
+        self, value: Any, cuts: SplitTree, path: Path, change: Callable[[Path, Any], Any]
+    ) -> Any:
+        """Return ``value`` with ``change`` applied to each part."""
+        if _stays_in_frame(value):
+            return value
+        if not cuts:
+            return change(path, value)
+        keys = _child_keys(value)
+        for word in cuts:
+            if word not in keys and (word != "*" or not (keys or value in ((), FrozenMap()))):
+                raise BadInput(
+                    f"parts of the {self.layer.name} model: {self.name_of((*path, word))}: "
+                    f"{type(value).__name__} has no such "
+                    f"part{did_you_mean(word, map(str, keys))}; expected a field of an attrs "
+                    "class, or * for every item of a tuple or FrozenMap"
+                )
+        changes = {
+            key: self._mapped(_get_child(value, key), inner, (*path, key), change)
+            for key in keys
+            if (inner := cuts.get(key, cuts.get("*"))) is not None
+        }
+        return _replace_children(value, changes)
+
+    def apart(self, place: SearchState) -> dict[Path, Any]:
+        """Return the parts of a state by path, with the frame under the empty path."""
+        parts: dict[Path, Any] = {}
+
+        def take(path: Path, value: Any) -> _Hole:
+            parts[path] = value
+            if path not in self._hints:
+                self._hints[path] = _type_hints_along(place, path)
+            return _Hole.HOLE
+
+        parts[()] = self._mapped(place, self.cuts, (), take)
+        return parts
+
+    def joined(self, frame: SearchState, part: Callable[[Path], Any]) -> SearchState:
+        """Return ``frame`` with each hole filled by ``part(path)``."""
+        place: SearchState = self._mapped(frame, self.cuts, (), lambda path, _: part(path))
+        return place
+
+    def put(self, value: Any, path: Path, part: Any) -> Any:
+        """Return ``value`` with the part at ``path`` replaced."""
+        if not path:
+            return part
+        return _replace_children(
+            value, {path[0]: self.put(_get_child(value, path[0]), path[1:], part)}
+        )
+
+    def changes(self, before: SearchState, after: SearchState) -> tuple[list[Part], list[Part]]:
+        """Return the parts that were removed and those that were added; the frame counts as a
+        part.
+        """
+        removed: list[Part] = []
+        added: list[Part] = []
+
+        def is_in_one_frame(
+            old_value: Any, new_value: Any, cuts: SplitTree | None, path: Path
+        ) -> bool:
+            if cuts is None or _stays_in_frame(old_value) or _stays_in_frame(new_value):
+                return False
+            if not cuts:
+                removed.append((path, old_value))
+                added.append((path, new_value))
+                return True
+            if type(old_value) is not type(new_value) or (
+                keys := _child_keys(old_value)
+            ) != _child_keys(new_value):
+                return False
+            return all(
+                is_in_one_frame(old_child, new_child, cuts.get(key, cuts.get("*")), (*path, key))
+                for key in keys
+                if (old_child := _get_child(old_value, key))
+                is not (new_child := _get_child(new_value, key))
+            )
+
+        if is_in_one_frame(before, after, self.cuts, ()):
+            return removed, added
+        return list(_changed_parts(old := self.apart(before), new := self.apart(after))), list(
+            _changed_parts(new, old)
+        )
+
+    def name_of(self, path: Path) -> str:
+        """Return a part's name in the form that ``Rule.touches`` uses."""
+        return ".".join(map(str, path[1:]))
+
+    def named(self, hidden: SearchState, names: Iterable[str]) -> list[Path]:
+        """Return the paths of the parts that have one of ``names``, or are nested under one."""
+        prefixes = tuple(f"{name}." for name in names)
+        return [
+            path
+            for path, part in self.apart(hidden).items()
+            if is_placeholder(part) and f"{self.name_of(path)}.".startswith(prefixes)
+        ]
+
+    def twins(self, renamings: Renamings, path: Path, value: Any) -> list[Part]:
+        """Return a part's path and value under each renaming."""
+        if path and path[0] != "world":
+            return [(path, renamings.known(renaming, value)) for renaming in renamings.all]
+        key_hints, hint = self._hints[path] if path else ((), Any)
+        return [
+            (
+                tuple(
+                    k if key_hint is None else renaming(k, key_hint)
+                    for k, key_hint in zip(path, key_hints, strict=True)
+                ),
+                renaming(value, hint),
+            )
+            for renaming in renamings.all
+        ]
+
+
+def _changed_parts(parts: dict[Path, Any], others: dict[Path, Any]) -> Iterable[Part]:
+    return (part for part in parts.items() if others.get(part[0]) is not part[1])
+
+
+def _type_hints_along(value: Any, path: Path) -> tuple[tuple[Hint, ...], Hint]:
+    """Return the type hint of each key in ``path`` (None for fields and indexes), and of the value
+    at its end.
+    """
+    key_hints, hint = [], Any
+    key: Any
+    for key in path:
+        key_hint = None
+        try:
+            layout = structure(value.__class__, hint)
+        except NameError:  # the class is local to a function
+            layout = Fields(tuple((each.name, Any) for each in attrs.fields(type(value))))
+        match layout:
+            case Fields(of, _):
+                hint = dict(of).get(key, Any)
+            case Pairs(keys, values):
+                key_hint, hint = keys, values
+            case Items(each, _):
+                hint = each
+            case Places(hints):
+                hint = hints[key]
+        key_hints.append(key_hint)
+        value = _get_child(value, key)
+    return tuple(key_hints), hint

@@ -1,0 +1,188 @@
+"""Symmetry reduction: explores one of each set of states that differ only by renaming.
+
+Such states are called *twins* in the code. An encoded state carries one *lane* per renaming: the
+sum of the fingerprints of its renamed parts. A symmetric state has the same lanes in a different
+order, so the smallest lane is the same for all of them. Because lanes are sums, each step updates
+them by a delta (Zobrist, 1970).
+"""
+
+from __future__ import annotations
+
+import typing
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from inspect import signature
+from itertools import chain, permutations, product
+from math import factorial, prod
+from struct import Struct
+from typing import Any
+
+from wavetank.invariants.evaluation import NamedValues
+from wavetank.invariants.invariant import Kind
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.renaming import Renamer, Symmetry, exchanging
+from wavetank.search.explore.fingerprints import FINGERPRINT_MASK
+from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
+
+MAX_RENAMINGS = 120
+"""Maximum number of renamings: the permutations of five items."""
+
+SPOT_CHECK_FIRST, SPOT_CHECK_INTERVAL = 1000, 16
+"""With spot checks, symmetry is checked for this many initial states, then at this interval."""
+
+LANE_BYTES = 10
+"""Size of a lane: enough for the sum of 65,536 fingerprints."""
+
+
+def find_interchangeable_groups(start: Any, symmetry: Symmetry) -> list[list[Any]]:
+    """Return the groups of two or more items that can be swapped without changing ``start``."""
+    unchanged = Renamer(exchanging(start, [(symmetry, {})]))(start)
+    groups: list[list[Any]] = []
+    for item in symmetry.of(start):
+        for group in groups:
+            swap = {item: group[0], group[0]: item}
+            if Renamer(exchanging(start, [(symmetry, swap)]))(start) == unchanged:
+                group.append(item)
+                break
+        else:
+            groups.append([item])
+    return [group for group in groups if len(group) > 1]
+
+
+class Renamings:
+    """The permutations of the items that are interchangeable in ``start``.
+
+    ``all`` lists them, starting with the identity. ``composed[a][b]`` is the index of renaming
+    ``a`` followed by renaming ``b``.
+    """
+
+    def __init__(
+        self,
+        question: SearchProblem,
+        start: Any,
+        symmetries: Iterable[Symmetry],
+        *,
+        spot_checks: bool = False,
+    ) -> None:
+        self._spot_checks, self._places = spot_checks, 0
+        groups = [
+            (each, group)
+            for each in symmetries
+            for group in find_interchangeable_groups(start, each)
+        ]
+        count = prod(factorial(len(group)) for _, group in groups)
+        if count > MAX_RENAMINGS:
+            raise ReductionFailed(
+                "symmetry", f"{count:,} permutations exceed the limit of {MAX_RENAMINGS}"
+            )
+        choices = [
+            [(each, dict(zip(group, order, strict=True))) for order in permutations(group)]
+            for each, group in groups
+        ]
+        self.all = [Renamer(exchanging(start, chosen)) for chosen in product(*choices)]
+        orders = list(product(*(permutations(range(len(group))) for _, group in groups)))
+        at = {order: number for number, order in enumerate(orders)}
+        self.composed = [
+            [at[tuple(map(_compose, one, other))] for other in orders] for one in orders
+        ]
+        ghosts = chain.from_iterable(inv.all_ghosts for inv in question.invariants)
+        self._hints = {ghost.name: _first_parameter_hint(ghost.fold) for ghost in ghosts} | {
+            inv.name: _first_parameter_hint(inv.check) for inv in question.of_kind(Kind.HISTORY)
+        }
+
+    def is_due(self) -> bool:
+        """Return whether symmetry should be checked for the next state."""
+        self._places += 1
+        is_spot = self._places <= SPOT_CHECK_FIRST or not self._places % SPOT_CHECK_INTERVAL
+        return is_spot or not self._spot_checks
+
+    def known(self, way: Renamer, states: NamedValues) -> NamedValues:
+        """Return the values of monitors or ghost variables under the renaming ``way``."""
+        return FrozenMap({name: way(state, self._hints[name]) for name, state in states.items()})
+
+
+def _compose(first: tuple[int, ...], second: tuple[int, ...]) -> tuple[int, ...]:
+    return tuple(second[at] for at in first)
+
+
+def _first_parameter_hint(function: Callable[..., Any]) -> Any:
+    """Return the state type of a monitor or ghost variable: its first parameter's annotation."""
+    try:
+        hints = typing.get_type_hints(function, include_extras=True)
+    except NameError:
+        return Any
+    return hints.get(next(iter(signature(function).parameters)), Any)
+
+
+@contextmanager
+def checking_symmetric_states() -> Iterator[None]:
+    """Treat a violation inside this block as a symmetry failure: the original state had none."""
+    try:
+        yield
+    except ViolationFound:
+        raise ReductionFailed(
+            "symmetry", "an invariant holds in one state but is violated in a symmetric one"
+        ) from None
+
+
+def check_symmetry(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
+    """Raise :class:`ReductionFailed` unless ``twins`` are valid and have the same successors as
+    ``place``.
+    """
+    space.checks["symmetry"] += 1
+    _check_equivalent(space, place, twins)
+
+
+def check_tidy_is_sound(space: StateSpace, place: Any, tidied: Callable[[Any], Any]) -> None:
+    """Check that each successor of ``place`` is equivalent to its ``Symmetry.tidy`` form."""
+    for _, successor in space.steps(place):
+        if (twin := tidied(successor)) != successor:
+            try:
+                _actions_by_successor(space, twin)
+            except ViolationFound:  # the search reports it when it gets there
+                continue
+            try:
+                _check_equivalent(space, twin, [successor])
+            except ReductionFailed:
+                raise ReductionFailed(
+                    "symmetry", "data that `tidy` discards affects the successors"
+                ) from None
+
+
+def _check_equivalent(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
+    expected = _actions_by_successor(space, place)
+    for twin in dict.fromkeys(twins):
+        with checking_symmetric_states():
+            space.ask([twin])
+            actual = _actions_by_successor(space, twin)
+        if expected.keys() != actual.keys():
+            action = (expected | actual)[min(expected.keys() ^ actual.keys())]
+            raise ReductionFailed(
+                "symmetry", f"symmetric states have different successors when {action.sentence()}"
+            )
+
+
+def _actions_by_successor(space: StateSpace, place: Any) -> dict[int, Any]:
+    steps = list(space.steps(place))
+    fingerprints = space.fingerprints([successor for _, successor in steps])
+    return dict(zip(fingerprints, (action for action, _ in steps), strict=True))
+
+
+class SymmetryLanes:
+    """Layout of the lanes for ``count`` renamings, which take ``bits`` bits of an encoded state."""
+
+    def __init__(self, count: int) -> None:
+        self.count = count
+        self.bits = 8 * LANE_BYTES * count
+        self._unpack = Struct("<" + "Q2x" * count).unpack
+
+    def of(self, fingerprints: Iterable[int]) -> int:
+        """Pack a part's fingerprints, one per renaming, into lanes."""
+        return sum(each << 8 * LANE_BYTES * at for at, each in enumerate(fingerprints))
+
+    def least(self, places: Sequence[int], at: int = 0) -> list[int]:
+        """Return the smallest lane of each state. Only lanes may be stored from bit ``at`` up."""
+        if self.count == 1:
+            return [place >> at & FINGERPRINT_MASK for place in places]
+        size, unpack = self.bits // 8, self._unpack
+        return [min(unpack((place >> at).to_bytes(size, "little"))) for place in places]

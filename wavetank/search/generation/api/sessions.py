@@ -1,0 +1,130 @@
+"""Clusters without nodes, in which a user sends a session of HTTP requests to the API server.
+
+A session is either written in ``sessions.yaml``, or derived from the sample objects: ``kinds-N``
+takes each through its life cycle and updates its fields, and ``fields-N`` creates their variants
+(``probes``). ``schemas`` tries each keyword of a custom resource's schema. Sessions hold no
+expected results.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator
+from functools import cache
+from typing import Any
+
+from wavetank.invariants.kube.oracle.api_patches import (
+    merge_patched,
+)
+from wavetank.model.api.rows import KINDS
+from wavetank.model.apiserver.requests import PATCH_TYPES
+from wavetank.model.client.flags import BUDGET_CONDITIONS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.edits import ApiRequest
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.search.generation.api.derived_steps import (
+    Step,
+    life_cycle_steps,
+    schema_steps,
+    variant_steps,
+)
+from wavetank.search.generation.api.probes import sample_objects
+from wavetank.search.generation.api.samples import sample_file
+
+SUBJECT = "api_requests"
+"""The ``subject`` of a recipe whose ``session`` names one of these clusters."""
+
+PARTS = 4
+"""The number of sessions over which the sample objects are spread."""
+
+
+_METHODS = {
+    **dict.fromkeys(("create", "try", "mistake", "post"), "POST"),
+    **dict.fromkeys(PATCH_TYPES, "PATCH"),
+    "put": "PUT",
+    "delete": "DELETE",
+    "deleteall": "DELETE",
+    "list": "GET",
+    "get": "GET",
+}
+_IDLE_CONTROLLER = "cordon-taint-controller"
+"""It has no work without nodes. An empty list of controllers would run them all."""
+
+
+def session_names() -> list[str]:
+    """Return the names of all sessions."""
+    derived = [f"{name}-{part}" for name in ("kinds", "fields") for part in range(PARTS)]
+    return [*sample_file("sessions")["sessions"], "schemas", *derived]
+
+
+@cache
+def session_config(name: str) -> KubeConfig:
+    """Return the cluster of a session. That of an unknown session has no requests."""
+    written, (family, _, part) = sample_file("sessions"), name.partition("-")
+    steps = [step for each in written["sessions"].get(name, ()) for step in each.items()]
+    if name == "schemas":
+        steps = list(schema_steps())
+    elif not steps and name in session_names():
+        derive = variant_steps if family == "fields" else life_cycle_steps
+        indexes = range(int(part), len(sample_objects()), PARTS)
+        steps = [step for index in indexes for step in derive(index)]
+    requests = tuple(_requests(steps))
+    return KubeConfig(
+        nodes=(),
+        objects=(),
+        controllers=tuple(written["controllers"].get(name, (_IDLE_CONTROLLER,))),
+        requests=requests,
+        max_user_operations=2 * len(requests),
+        user_operations=("send_request",),
+        flags=FrozenMap({BUDGET_CONDITIONS: 1}),
+        faults=FrozenMap(),
+    )
+
+
+def _collection(obj: Any) -> str:
+    row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
+    root = f"/apis/{version}" if "/" in version else f"/api/{version}"
+    if row is None or row.namespaced:
+        root += f"/namespaces/{obj['metadata'].get('namespace', 'default')}"
+    return f"{root}/{row.plural if row else obj['kind'].lower() + 's'}"
+
+
+def _completed(manifest: Any) -> Any:
+    version = manifest.get("apiVersion") or KINDS[manifest["kind"]].api_version
+    metadata = {"name": "x"} | manifest.get("metadata", {})
+    return manifest | {"apiVersion": version, "metadata": metadata}
+
+
+def _requests(steps: Iterable[Step]) -> Iterator[ApiRequest]:
+    current: Any = None
+    for command, body in steps:
+        command, _, query = command.partition("?")
+        verb, _, subresource = command.partition("/")
+        if verb in ("create", "use"):
+            current = body = _completed(body)
+        target = current
+        if verb == "container":
+            first = merge_patched(current["spec"]["containers"][0], body)
+            verb, body = "try", {"spec": {"containers": [first]}}
+        if verb == "try":
+            target = body = merge_patched(merge_patched(current, {"metadata": {"name": "t"}}), body)
+        elif verb == "put" and body is not None:
+            body = merge_patched(current, body)
+        elif verb in ("apply", "post"):
+            head = {key: current[key] for key in ("apiVersion", "kind")}
+            body = merge_patched(head | {"metadata": {"name": current["metadata"]["name"]}}, body)
+        if verb != "use":
+            yield ApiRequest(
+                _METHODS[verb],
+                _collection(target),
+                "" if verb in ("list", "deleteall") else target["metadata"]["name"],
+                subresource,
+                "dryRun=All" if verb in ("try", "mistake") else query,
+                body
+                if isinstance(body, str)
+                else ""
+                if body is None
+                else json.dumps(body, separators=(",", ":")),
+                verb if verb in PATCH_TYPES else "",
+                verb == "mistake",
+            )

@@ -1,0 +1,58 @@
+"""Generated pods that are bound from the start, for subjects that need no workload or scheduler."""
+
+from __future__ import annotations
+
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.pods import plain_pod_spec
+from wavetank.search.generation.revisions import HOLD
+
+USER_OPERATIONS = 20
+"""The limit on user operations where each causes little work."""
+
+
+def run_only(draft: Draft, *controllers: str) -> None:
+    """Run these controllers instead of those that the cluster's kinds usually need."""
+    draft.settings |= {"controllers": controllers, "wishes": USER_OPERATIONS}
+
+
+def add_bound_pod(
+    choices: Choices, draft: Draft, name: str, *presence: str, namespace: str = "default"
+) -> Manifest | None:
+    """Add a pod on node ``n1`` with the label ``app=web``, and return its manifest.
+
+    ``presence`` lists the options: ``present``, ``absent``, or ``later`` for users to create it.
+    """
+    state = choices.pick(name, *presence)
+    if state == "absent":
+        return None
+    choices = choices.within(name)
+    image = choices.pick("image", *("web:1",) * 5, "web:bad")
+    spec = plain_pod_spec(image, "Never" if choices.flag("ends", 4) else None)
+    spec["nodeName"] = "n1"
+    container = spec["containers"][0]
+    if choices.flag("readinessProbe"):
+        container["readinessProbe"] = {"tcpSocket": {"port": 8080}}
+    if choices.flag("lingers", 3):
+        container["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
+    metadata = {
+        "namespace": choices.pick("namespace", *(namespace,) * 7, "other"),
+        "labels": {"app": choices.pick("app", *("web",) * 7, "db")},
+        "finalizers": [HOLD] if choices.flag("held", 6) else None,
+    }
+    return draft.add("Pod", name, later=state == "later", metadata=metadata, spec=spec)
+
+
+def allow_release(draft: Draft, kind: str, pattern: str) -> None:
+    """Let users remove their own finalizer, and no other, from the matching objects."""
+    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD]}}
+    draft.extend("patches", ObjectPatch(kind, pattern, release, "strategic"))
+
+
+def allow_pod_changes(draft: Draft) -> None:
+    """Let users relabel pods, release them and delete them by force."""
+    labels = ({"metadata": {"labels": {"app": app}}} for app in ("db", "web"))
+    draft.extend("patches", *(ObjectPatch("Pod", "default/*", each) for each in labels))
+    allow_release(draft, "Pod", "default/*")
+    draft.extend("deletions", ObjectDeletion("Pod", "default/*", grace=0))

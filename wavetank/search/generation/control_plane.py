@@ -1,0 +1,50 @@
+"""Generated control planes: the number of API servers and the settings of their clients."""
+
+from __future__ import annotations
+
+from wavetank.model.client.flags import BUDGET_CONDITIONS, CRON_JOB_LOOKUP, FULL_STATUS
+from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.search.generation.choices import Choices, Recipe
+from wavetank.search.generation.draft import Draft, identity
+
+SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
+
+IDLE = "plane.idle"
+"""A choice that only a recipe makes: the controllers that do not run, joined by ``+``."""
+
+_OPTIONAL_BEHAVIOUR = {
+    "PodDisruptionBudget": BUDGET_CONDITIONS,
+    "CronJob": CRON_JOB_LOOKUP,
+    "StorageClass": FULL_STATUS,
+}
+"""The flags that switch on further parts of a controller, by the kind that it manages."""
+
+
+def without_idle(recipe: Recipe) -> Recipe:
+    """Return the recipe in which all controllers run."""
+    return {name: value for name, value in recipe.items() if name != IDLE}
+
+
+def add_control_plane(choices: Choices, draft: Draft) -> None:
+    """Choose the control plane's settings, except those that the subject has set."""
+    choices = choices.within("plane")
+    settings = {
+        "api_servers": choices.pick("apiServers", *(1,) * 7, 2),
+        "watch_window": choices.pick("watchWindow", *(48,) * 9, 8),
+        "stale_controller_consistency": not choices.flag("staleReads", 3),
+        "apply_with": choices.pick("applyWith", "update", "update", "merge", "strategic", "apply"),
+    }
+    draft.settings = settings | draft.settings
+    if IDLE in choices.given:
+        draft.settings["disabled_controllers"] = tuple(choices.pick("idle", "").split("+"))
+    kinds = {each["kind"] for each in draft.objects}
+    for kind, flag in _OPTIONAL_BEHAVIOUR.items():
+        if kind in kinds and choices.flag(flag, 3):
+            draft.settings["flags"] = draft.settings.get("flags", FrozenMap()).set(flag, 1)
+    workloads = [identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS]
+    if workloads and (type := choices.pick("scaleWith", *("",) * 6, "merge", "apply")):
+        for kind, namespace, name in workloads:
+            bodies = ({"spec": {"replicas": count}} for count in (1, 3))
+            key = f"{namespace}/{name}"
+            draft.extend("patches", *(ObjectPatch(kind, key, e, type, "scale") for e in bodies))

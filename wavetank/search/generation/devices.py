@@ -1,0 +1,99 @@
+"""Clusters whose pods compete for devices. Only a real scheduler allocates them.
+
+This subject is not in ``subjects/``, so hunts of the model never draw it.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.cluster.edits import ObjectDeletion
+from wavetank.model.controllers.resource_claims import CLAIM_COLLECTOR, RESOURCE_CLAIMS
+from wavetank.model.machines.behaviour import Behaviour
+from wavetank.search.generation.bare_pods import FINALIZER, add_pod_operations
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.nodes import ZONE, node
+from wavetank.search.generation.pods import plain_pod_spec
+
+_GPU, _NIC = "gpu.example.com", "nic.example.com"
+_CLAIMS = ("gpu", "gpu", "gpu", "shared", "shared", "other", "gpu+shared", "gpu+gpu", "gpu+nic", "")
+"""What a pod may claim: ``gpu`` and ``nic`` are templates, the others are claims."""
+
+
+def device_allocation(choices: Choices, draft: Draft) -> None:
+    """Pods with their own and shared claims, on nodes with few devices."""
+    for name, driver in (("gpu", _GPU), ("nic", _NIC)):
+        draft.add("DeviceClass", name, spec=_selecting(f'device.driver == "{driver}"'))
+    for number, zone in enumerate(choices.pick("nodes.zones", "a", "ab", "aa"), 1):
+        name = f"n{number}"
+        draft.nodes.append(node(name, zone))
+        if count := choices.pick(f"{name}.gpus", 1, 1, 2, 3, 0):
+            _add_slice(draft, f"gpus-{name}", _GPU, count, {"nodeName": name})
+    in_zone = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["zone-a"]}]}
+    reach: dict[str, Manifest] = {
+        "all": {"allNodes": True},
+        "zone": {"nodeSelector": {"nodeSelectorTerms": [in_zone]}},
+    }
+    if count := choices.pick("nics", 1, 2, 0):
+        _add_slice(draft, "nics", _NIC, count, choices.choose("nodes.nicReach", reach))
+    for name in ("gpu", "nic"):
+        draft.add("ResourceClaimTemplate", name, spec={"spec": _claim(choices.within(name), name)})
+    for name in ("shared", "other"):
+        draft.add("ResourceClaim", name, spec=_claim(choices.within(name), "gpu"))
+    for number in range(1, choices.pick("pods", 2, 3, 3, 4) + 1):
+        _add_pod(choices.within(f"p{number}"), draft, f"p{number}")
+    add_pod_operations(draft)
+    deletions = ObjectDeletion("ResourceClaim", "default/*"), ObjectDeletion("ResourceSlice", "g*")
+    draft.extend("deletions", *deletions, ObjectDeletion("Pod", "default/*", grace=0))
+    draft.extend("extra_controllers", RESOURCE_CLAIMS.name, CLAIM_COLLECTOR.name)
+    draft.emphasis |= {"delete_pod": 2, "delete_matching": 2, "apply": 2, "patch_object": 0.2}
+
+
+def _selecting(expression: str) -> Manifest:
+    return {"selectors": [{"cel": {"expression": expression}}]}
+
+
+def _add_slice(draft: Draft, name: str, driver: str, count: int, nodes: Manifest) -> None:
+    devices = [{"name": f"d{n}", "attributes": {"index": {"int": n}}} for n in range(count)]
+    pool = {"name": name, "generation": count, "resourceSliceCount": 1}
+    draft.add(
+        "ResourceSlice", name, spec={"driver": driver, "pool": pool, "devices": devices} | nodes
+    )
+
+
+def _claim(choices: Choices, device_class: str) -> Manifest:
+    one = {"deviceClassName": device_class}
+    not_first = _selecting(f'device.attributes["{device_class}.example.com"].index > 0')
+    requests: dict[str, Manifest] = {
+        "one": {"exactly": one},
+        "two": {"exactly": one | {"count": 2}},
+        "all": {"exactly": one | {"allocationMode": "All"}},
+        "selected": {"exactly": one | not_first},
+        "two or one": {
+            "firstAvailable": [one | {"name": "two", "count": 2}, one | {"name": "one"}]
+        },
+    }
+    return {"devices": {"requests": [{"name": "main"} | choices.choose("request", requests, 6)]}}
+
+
+def _add_pod(choices: Choices, draft: Draft, name: str) -> None:
+    seconds = choices.pick("endsAfter", 0, 0, 0, 15)
+    spec = plain_pod_spec("work:1", "Never") if seconds else plain_pod_spec()
+    if seconds:
+        draft.behaviours["work:1"] = Behaviour(ends_after=seconds)
+    if choices.flag("lingers", 4):
+        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
+    claims = []
+    for number, each in enumerate(filter(None, choices.pick("claims", *_CLAIMS).split("+"))):
+        field = "resourceClaimTemplateName" if each in ("gpu", "nic") else "resourceClaimName"
+        claims.append({"name": f"c{number}", field: each})
+    zone = choices.pick("zone", "", "", "", "", "a", "b")
+    spec |= {
+        "resourceClaims": claims or None,
+        "nodeSelector": {ZONE: f"zone-{zone}"} if zone else None,
+    }
+    metadata = {"finalizers": [FINALIZER] if choices.flag("finalizer", 6) else None}
+    draft.add("Pod", name, metadata=metadata, spec=spec, later=choices.flag("later", 3))
+
+
+REAL_SUBJECTS = {"device_allocation": device_allocation}
+"""The subjects that need real components, by name."""

@@ -1,0 +1,173 @@
+"""A cluster under construction: manifests as JSON data, and the settings of its configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, TypeAlias
+
+from attrs import asdict, define, field
+
+from wavetank.model.api.codec import decode, filled
+from wavetank.model.api.rows import KINDS
+from wavetank.model.assembled.kube import ON_REQUEST, STOCK
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.suspension import SUSPEND_HANDLER
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.behaviour import Behaviour
+
+Manifest: TypeAlias = dict[str, Any]
+
+MAX_USER_OPERATIONS = 12
+
+FAULTS = {
+    "break watch": 4,
+    "crash api server": 2,
+    "crash node": 2,
+    "crash process": 4,
+    "cut node": 2,
+    "lose answer": 4,
+    "reconnect": 4,
+    "refuse write": 8,
+    "slow answer": 4,
+    SUSPEND_HANDLER: 4,
+    "unwell pod": 8,
+}
+"""The fault limits of a generated cluster."""
+
+CONTROLLERS_BY_KIND = {
+    "Pod": ("scheduler",),
+    "ReplicaSet": ("replicaset-controller", "scheduler", "garbage-collector"),
+    "Deployment": (
+        "deployment-controller",
+        "replicaset-controller",
+        "scheduler",
+        "garbage-collector",
+    ),
+    "StatefulSet": ("statefulset-controller", "scheduler", "sets-garbage-collector"),
+    "DaemonSet": ("daemonset-controller", "scheduler", "sets-garbage-collector"),
+    "Job": ("job-controller", "scheduler", "batch-garbage-collector"),
+    "CronJob": ("cronjob-controller", "job-controller", "scheduler", "batch-garbage-collector"),
+    "Service": ("endpointslice-controller", "garbage-collector"),
+    "PodDisruptionBudget": ("disruption-controller",),
+    "HorizontalPodAutoscaler": ("horizontal-pod-autoscaler",),
+    "ResourceQuota": ("resourcequota-controller",),
+    "Namespace": ("namespace-controller",),
+    "StorageClass": ("persistentvolume-binder-controller", "attachdetach-controller"),
+    "PersistentVolume": ("persistentvolume-binder-controller", "attachdetach-controller"),
+}
+"""The components that run if a cluster has a kind. Leaving out the others makes runs faster."""
+
+
+def manifest(kind: str, name: str, *, metadata: Manifest | None = None, **fields: Any) -> Manifest:
+    """Return a manifest, in the namespace ``default`` unless ``metadata`` names another."""
+    scope = {"namespace": "default"} if KINDS[kind].namespaced else {}
+    return {"kind": kind, "metadata": {"name": name, **scope, **(metadata or {})}, **fields}
+
+
+def without_nulls(data: Any) -> Any:
+    """Return JSON data without the fields and list items that are None."""
+    if isinstance(data, dict):
+        return {key: without_nulls(value) for key, value in data.items() if value is not None}
+    if isinstance(data, list | tuple):
+        return [without_nulls(each) for each in data if each is not None]
+    return data
+
+
+def copied(data: Any) -> Any:
+    """Return a copy of JSON data in which no two parts are the same object."""
+    if isinstance(data, dict):
+        return {key: copied(value) for key, value in data.items()}
+    return type(data)(map(copied, data)) if isinstance(data, list | tuple) else data
+
+
+def merged(base: Any, more: Any) -> Any:
+    """Return JSON data with ``more`` added: objects are merged, and lists are concatenated."""
+    if isinstance(base, dict) and isinstance(more, dict):
+        return base | {key: merged(base.get(key), value) for key, value in more.items()}
+    return base + more if isinstance(base, list) and isinstance(more, list) else more
+
+
+def to_object(data: Manifest) -> Any:
+    """Return the model's object for a manifest, with its defaults. None stands for "not set"."""
+    fields = {key: value for key, value in without_nulls(data).items() if key != "kind"}
+    return filled(decode(KINDS[data["kind"]].cls, fields))
+
+
+@define
+class Draft:
+    """The parts of a cluster, which the generator's functions add to.
+
+    - ``nodes``, ``spare_nodes``, ``objects``, ``static_pods``: manifests of what exists at first.
+    - ``later``: manifests that users may apply during a run.
+    - ``controllers``: components to run in addition to those that the kinds need.
+    - ``omitted``: components that do not run even so.
+    - ``required``: components that also run if ``settings`` lists the controllers.
+    - ``behaviours``: scripted container behaviour, by image.
+    - ``faults``: the fault limits.
+    - ``settings``: other fields of ``KubeConfig``.
+    - ``emphasis``: factors on how often a scenario picks an action, by its name (``drain``), or
+      ``time`` for waiting.
+    """
+
+    nodes: list[Manifest] = field(factory=list)
+    spare_nodes: list[Manifest] = field(factory=list)
+    objects: list[Manifest] = field(factory=list)
+    static_pods: list[Manifest] = field(factory=list)
+    later: list[Manifest] = field(factory=list)
+    controllers: set[str] = field(factory=set)
+    omitted: set[str] = field(factory=set)
+    required: set[str] = field(factory=set, kw_only=True)
+    behaviours: dict[str, Behaviour] = field(factory=dict)
+    faults: dict[str, int] = field(factory=lambda: dict(FAULTS))
+    settings: dict[str, Any] = field(factory=dict)
+    emphasis: dict[str, float] = field(factory=dict)
+
+    def add(self, kind: str, name: str, *, later: bool = False, **fields: Any) -> Manifest:
+        """Add an object and return its manifest. If it is there already, return that one."""
+        new, manifests = manifest(kind, name, **fields), self.later if later else self.objects
+        for each in manifests:
+            if identity(each) == identity(new):
+                return each
+        manifests.append(new)
+        return new
+
+    def copy(self) -> Draft:
+        """Return a draft with collections of its own, which hold the same manifests."""
+        return Draft(**{name: each.copy() for name, each in asdict(self, recurse=False).items()})
+
+    def extend(self, setting: str, *values: Any) -> None:
+        """Add values to a field of ``KubeConfig`` that is a tuple, such as ``patches``."""
+        self.settings[setting] = tuple(dict.fromkeys((*self.settings.get(setting, ()), *values)))
+
+    def to_config(self) -> KubeConfig:
+        """Return the configuration."""
+        kinds = (each["kind"] for each in (*self.objects, *self.later))
+        needed = {name for kind in kinds for name in CONTROLLERS_BY_KIND.get(kind, ())}
+        running = (needed | self.controllers) - self.omitted or {"scheduler"}
+        fields: dict[str, Any] = {
+            "nodes": _objects(self.nodes),
+            "spare_nodes": _objects(self.spare_nodes),
+            "objects": _objects(self.objects),
+            "edits": _objects(self.later),
+            "static_pods": _objects(self.static_pods),
+            "controllers": tuple(c.name for c in (*STOCK, *ON_REQUEST) if c.name in running),
+            "behaviours": FrozenMap(self.behaviours),
+            "faults": FrozenMap(self.faults),
+            "wishes": MAX_USER_OPERATIONS,
+            "rare_wishes": True,
+            "scales": (1, 2, 3, 0),
+        }
+        fields |= self.settings
+        if fields["controllers"]:
+            missing = self.required - self.omitted - set(fields["controllers"])
+            fields["controllers"] = (*fields["controllers"], *sorted(missing))
+        return KubeConfig(**fields)
+
+
+def identity(data: Manifest) -> tuple[str, str, str]:
+    """Return a manifest's kind, namespace and name."""
+    return data["kind"], data["metadata"].get("namespace", ""), data["metadata"]["name"]
+
+
+def _objects(manifests: Iterable[Manifest]) -> tuple[Any, ...]:
+    return tuple(map(to_object, manifests))

@@ -1,0 +1,175 @@
+"""The edits that users may make to a generated cluster. Each is one choice, in one of three forms.
+
+- ``web.paused=true``: the same recipe with one choice changed.
+- ``then.Service="affinity"``: one more variation, which may be invalid or change immutable fields.
+- ``patch.Pod="deadline"``: an entry of ``variations/patches.yaml``.
+
+With the first two, the objects that differ become manifests that users may apply, and the original
+manifests edit them back. Several parts may be joined by `` & ``. The part ``on=first`` or
+``on=last`` restricts a variation or a patch to one object.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject, matching_keys
+from wavetank.model.cluster.users import Apply, DeleteObject
+from wavetank.model.interface import Action
+from wavetank.search.generation.choices import Choices, Recipe, is_same
+from wavetank.search.generation.draft import Draft, Manifest, identity
+from wavetank.search.generation.variations.apply import TARGETS, groups, options_of, pod_of, vary
+from wavetank.search.generation.variations.table import written_patches
+
+EDITS = ("edit1", "edit2", "edit3", "edit4", "edit5", "edit6")
+"""The choices that select edits: three changed choices, a variation, a boundary value and a patch.
+
+A recipe may give any form for each, and continue with ``edit7``.
+"""
+
+_NOT_EDITED = ("subject", "nodes.", "plane.", "vary.")
+
+_CREATES = {
+    "Deployment": "ReplicaSet",
+    "CronJob": "Job",
+    "StatefulSet": "ControllerRevision",
+    "DaemonSet": "ControllerRevision",
+    "StorageClass": "PersistentVolume",
+}
+
+
+@frozen
+class Edit:
+    """The user operations that ``make`` an edit, and those that ``revert`` it.
+
+    A patch has ``*all``, ``*first`` or ``*last`` as its key until it is :func:`addressed`.
+    """
+
+    make: tuple[Action, ...]
+    revert: tuple[Action, ...]
+
+
+def addressed(actions: Iterable[Action], plane: ControlPlane) -> Iterator[Action]:
+    """Yield the operations of an edit, with each pattern directed at objects that now exist."""
+    for action in actions:
+        if not isinstance(action, PatchObject | DeleteMatching) or not action.key.startswith("*"):
+            yield action
+        elif isinstance(action, DeleteMatching):
+            for deletion in plane.config.deletions[action.deletion :][:1]:
+                for key in matching_keys(plane, deletion)[TARGETS[action.key[1:]]]:
+                    yield DeleteMatching(action.deletion, key, deletion.summary())
+        elif action.patch < len(plane.config.patches):
+            patch = plane.config.patches[action.patch]
+            for key in matching_keys(plane, patch)[TARGETS[action.key[1:]]]:
+                yield PatchObject(action.patch, key, patch.summary())
+
+
+def add_edits(
+    choices: Choices, draft: Draft, rebuild: Callable[[Recipe], Draft]
+) -> dict[int, Edit]:
+    """Choose edits, add what they need to the draft, and return those that do something."""
+    taken, original = dict(choices.taken), draft.copy()
+    offers = dict(zip(EDITS, _candidates(choices, draft), strict=True))
+    further = (name for name in choices.given if name[:4] == "edit" and name[4:].isdecimal())
+    edits = {}
+    for number in sorted({int(name[4:]) for name in (*EDITS, *further)}):
+        if text := choices.pick(f"edit{number}", None, *offers.get(f"edit{number}", ())):
+            parts = _parse(str(text))
+            on = parts.pop("on", "all")
+            variations, patches = _take(parts, "then."), _take(parts, "patch.")
+            edited = rebuild(taken | parts) if parts else original.copy()
+            for group, name in variations.items():
+                vary(edited, group, name, on, is_edit=True)
+            edit = _merge(draft, original.objects, edited)
+            for kind, name in patches.items():
+                edit = _with_patch(edit, draft, kind, name, on)
+            if edit.make:
+                edits[number] = edit
+    return edits
+
+
+def _candidates(choices: Choices, draft: Draft) -> list[Sequence[str | None]]:
+    changed = [
+        f"{name}={json.dumps(option)}"
+        for name, options in choices.options.items()
+        if not name.startswith(_NOT_EDITED)
+        for option in dict.fromkeys(options)
+        if not is_same(option, choices.taken[name])
+    ]
+    edited = [group for group in groups() if group != "Node"]
+    changed += [f'vary.{group}=""' for group in edited if choices.taken.get(f"vary.{group}")] * 3
+    variations = [
+        f'then.{group}="{name}"'
+        for group in edited
+        if group not in ("field", "rule")
+        for name in options_of(draft, group)
+    ]
+    fields = dict.fromkeys(choices.options.get("vary.field", ()))
+    boundaries = [f'then.field="{name}"' for name in fields if name]
+    manifests = (*draft.nodes, *draft.objects, *draft.later)
+    kinds = {k for m in manifests for k in (m["kind"], _CREATES.get(m["kind"]))}
+    kinds |= {"Pod" for each in manifests if pod_of(each)}
+    patches = [
+        f'patch.{kind}="{name}"{on}'
+        for kind, names in written_patches().items()
+        if kind in kinds
+        for name in names
+        for on in ("", " & on=last")
+    ]
+    optional = ([*[None] * len(each), *each] for each in (variations, boundaries, patches))
+    return [changed, changed, changed, *optional]
+
+
+def _parse(edit: str) -> dict[str, Any]:
+    """Parse ``name=value``, or several joined by `` & ``. A value is JSON, or else plain text."""
+    changes = {}
+    for name, _, text in (each.partition("=") for each in edit.split(" & ")):
+        try:
+            changes[name] = json.loads(text)
+        except ValueError:
+            changes[name] = text
+    return changes
+
+
+def _take(parts: dict[str, Any], prefix: str) -> dict[str, str]:
+    return {e.removeprefix(prefix): parts.pop(e) for e in list(parts) if e.startswith(prefix)}
+
+
+def _with_patch(edit: Edit, draft: Draft, kind: str, name: str, on: str) -> Edit:
+    patches = written_patches()[kind][name]
+    draft.extend("patches", *patches)
+    make, *revert = (PatchObject(draft.settings["patches"].index(e), f"*{on}") for e in patches)
+    return evolve(edit, make=(*edit.make, make), revert=(*edit.revert, *revert))
+
+
+def _merge(draft: Draft, original: list[Manifest], edited: Draft) -> Edit:
+    """Add to ``draft`` the manifests in which ``edited`` differs, and what they need to run."""
+    before = {identity(each): each for each in original}
+    after = {identity(each): each for each in edited.objects}
+    make: list[Action] = []
+    revert: list[Action] = []
+    for key, wanted in after.items():
+        if wanted != before.get(key):
+            draft.later.append(wanted)
+            versions = Counter(map(identity, (*draft.objects, *draft.later)))[key]
+            make.append(Apply(object_name(key) + (f"#{versions}" if versions > 1 else "")))
+            revert.append((Apply if key in before else DeleteObject)(object_name(key)))
+    for key in (each for each in before if each not in after):
+        make.append(DeleteObject(object_name(key)))
+        revert.append(Apply(object_name(key)))
+    draft.controllers |= edited.controllers
+    draft.required |= edited.required
+    draft.behaviours = edited.behaviours | draft.behaviours
+    return Edit(tuple(make), tuple(revert))
+
+
+def object_name(key: tuple[str, str, str]) -> str:
+    """Return the name by which user operations refer to an object."""
+    kind, namespace, name = key
+    return f"{kind} {namespace}/{name}" if namespace else f"{kind} {name}"

@@ -1,0 +1,143 @@
+"""Clusters whose recipe holds manifests instead of choices.
+
+The recipe's ``manifests`` is a JSON object with these keys, all optional:
+
+- ``nodes``, ``spare_nodes``, ``objects``, ``static_pods``: manifests. The namespace defaults to
+  ``default``, and a node may be just a name.
+- ``settings``: other fields of ``KubeConfig``, as a trace stores them. Without ``controllers``,
+  those run that the kinds need.
+- ``applies``: manifests that users may apply. The command ``edit N`` applies the Nth.
+- ``patches``, ``deletions``: the arguments of each ``ObjectPatch`` and ``ObjectDeletion``.
+- ``edits``: further edits, each one operation or a list of them. An operation is a manifest to
+  apply, ``{patch: KIND PATTERN, body: ...}`` or ``{delete: KIND PATTERN}``. Those two take the
+  other fields of their classes, and ``only: first`` or ``only: last`` of the matching objects.
+- ``snapshot``: in place of nodes and objects, the lines of a snapshot (``snapshots.py``). Its words
+  may also stand for an operation's manifest or, as ``to``, for the body of a patch.
+- ``cases``: the indexes of the snapshot's cases that remain after shrinking.
+
+Lists of manifests may be nested. A manifest may be written ``{KIND NAME: [PART, ...]}``. The parts
+are merged, and hold fields of the spec, ``status``, ``labels``, ``finalizers`` or ``namespace``.
+A pod's first container is ``app``, which is also the key for its fields.
+"""
+
+from __future__ import annotations
+
+import json
+from functools import reduce
+from typing import Any
+
+from wavetank.core.traces.codec import from_json_data
+from wavetank.model.api.objects import as_stored
+from wavetank.model.api.rows import KINDS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.users import Apply, DeleteObject
+from wavetank.model.interface import Action
+from wavetank.search.generation.draft import (
+    MAX_USER_OPERATIONS,
+    Draft,
+    Manifest,
+    identity,
+    manifest,
+    merged,
+    to_object,
+)
+from wavetank.search.generation.edits import Edit, object_name
+from wavetank.search.generation.snapshots import BEGINS, snapshot_cases, snapshot_patch
+
+_MANIFEST_LISTS = ("nodes", "spare_nodes", "objects", "static_pods")
+_SNAPSHOT_FAILURES = 100
+
+
+def literal_draft(text: str) -> Draft:
+    """Return the draft that a recipe's ``manifests`` describes."""
+    return draft_and_edits(text)[0]
+
+
+def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
+    """Return the same, and its edits by number. Raises ``ValueError`` for an unknown key."""
+    data, draft = json.loads(text), Draft()
+    for name in _MANIFEST_LISTS:
+        getattr(draft, name).extend(_manifests(data.pop(name, [])))
+    patches = tuple(ObjectPatch(*each) for each in data.pop("patches", ()))
+    deletions = tuple(ObjectDeletion(*each) for each in data.pop("deletions", ()))
+    draft.settings |= {"patches": patches, "deletions": deletions}
+    edits = [_edit(draft, each) for each in (*data.pop("applies", ()), *data.pop("edits", ()))]
+    operations = draft.later, draft.settings["patches"], draft.settings["deletions"]
+    draft.settings["wishes"] = sum(map(len, operations)) + MAX_USER_OPERATIONS
+    if "snapshot" in data:
+        cases = snapshot_cases(data.pop("snapshot"))
+        kept = data.pop("cases", range(len(cases)))
+        running = tuple(as_stored(to_object(each)) for at in kept for each in cases[at])
+        draft.settings |= {"running": running, "begins": BEGINS}
+        draft.settings["wishes"] += len(running)
+        draft.faults |= dict.fromkeys(("refuse write", "lose answer"), _SNAPSHOT_FAILURES)
+    if settings := data.pop("settings", None):
+        config = from_json_data(KubeConfig, settings, "manifests", "settings")
+        draft.settings |= {name: getattr(config, name) for name in settings}
+    if data:
+        raise ValueError(f"manifests: unknown key {min(data)!r}")
+    return draft, dict(enumerate(edits, 1))
+
+
+def _manifests(data: Any) -> list[Manifest]:
+    if isinstance(data, list):
+        return [each for item in data for each in _manifests(item)]
+    return [_completed(data)]
+
+
+def _from_parts(title: str, parts: list[Manifest]) -> Manifest:
+    (kind, name), spec = title.split(), reduce(merged, parts, dict[str, Any]())
+    metadata: Manifest = {
+        key: spec.pop(key) for key in ("labels", "finalizers", "namespace") if key in spec
+    }
+    if kind == "Pod":
+        app = {"name": "app", "image": "web:1"} | spec.pop("app", {})
+        spec["containers"] = [app, *spec.get("containers", ())]
+    status = {"status": spec.pop("status")} if "status" in spec else {}
+    result = manifest(kind, name, metadata=metadata, spec=spec, **status)
+    return merged(_completed(name), result) if kind == "Node" else result
+
+
+def _completed(data: Manifest | str) -> Manifest:
+    if isinstance(data, str):
+        labels = {"kubernetes.io/hostname": data}
+        status = {
+            "allocatable": {"cpu": "2", "memory": "4Gi", "pods": "30"},
+            "conditions": [{"type": "Ready", "status": "True"}],
+        }
+        return manifest("Node", data, metadata={"labels": labels}, status=status)
+    if len(data) == 1:
+        return _from_parts(*next(iter(data.items())))
+    return data | manifest(data["kind"], "", metadata=data["metadata"])
+
+
+def _edit(draft: Draft, operations: Any) -> Edit:
+    make: list[Action] = []
+    revert: list[Action] = []
+    for given in operations if isinstance(operations, list) else [operations]:
+        each = snapshot_cases([given])[0][0] if isinstance(given, str) else given
+        if "patch" in each or "delete" in each:
+            make.append(_patch_or_deletion(draft, each))
+            continue
+        draft.later.append(_completed(each))
+        key = identity(draft.later[-1])
+        version = [*map(identity, (*draft.objects, *draft.later))].count(key)
+        make.append(Apply(object_name(key) + (f"#{version}" if version > 1 else "")))
+        existed = key in map(identity, draft.objects)
+        revert.append((Apply if existed else DeleteObject)(object_name(key)))
+    return Edit(tuple(make), tuple(revert))
+
+
+def _patch_or_deletion(draft: Draft, fields: dict[str, Any]) -> Action:
+    is_patch, targets = "patch" in fields, f"*{fields.pop('only', 'all')}"
+    kind, pattern = fields.pop("patch" if is_patch else "delete").split()
+    if KINDS[kind].namespaced and "/" not in pattern:
+        pattern = f"default/{pattern}"
+    if "to" in fields:
+        fields |= snapshot_patch(fields.pop("to"))
+    setting = "patches" if is_patch else "deletions"
+    edit = (ObjectPatch if is_patch else ObjectDeletion)(kind, pattern, **fields)
+    draft.settings[setting] += (edit,)
+    return (PatchObject if is_patch else DeleteMatching)(len(draft.settings[setting]) - 1, targets)

@@ -1,0 +1,36 @@
+"""Generated pod templates, which all kinds of workload share."""
+
+from __future__ import annotations
+
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.containers import add_container_features
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.placement import add_placement_features
+
+
+def plain_pod_spec(image: str = "web:1", restart_policy: str | None = None) -> Manifest:
+    """Return the spec of a pod with one small container, named ``web``."""
+    container = {"name": "web", "image": image, "resources": {"requests": {"cpu": "100m"}}}
+    return {"containers": [container], "restartPolicy": restart_policy}
+
+
+def pod_template(
+    choices: Choices, draft: Draft, labels: Manifest, restart_policy: str | None = None
+) -> Manifest:
+    """Return a pod template. Most are plain, so that a run is about the workload's controller."""
+    choices = choices.within("pod")
+    spec = plain_pod_spec(
+        choices.pick("image", *("web:1",) * 6, "web:2", "web:bad"), restart_policy
+    )
+    if choices.pick("readinessProbe", True, True, False):
+        spec["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": 8080}}
+    if choices.flag("lingers", 3):  # otherwise a deleted pod is gone at once
+        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
+    if choices.flag("containers", 6):
+        add_container_features(choices.within("containers"), draft, spec)
+    if choices.flag("placement", 5):
+        add_placement_features(choices.within("placement"), draft, spec, labels)
+    metadata: Manifest = {"labels": dict(labels)}
+    if choices.flag("annotated", 6):
+        metadata["annotations"] = {"example.com/team": "web"}
+    return {"metadata": metadata, "spec": spec}

@@ -1,0 +1,102 @@
+"""Generated parts that StatefulSets and DaemonSets share: templates, revisions and user edits."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+
+from wavetank.model.api.wire import thaw
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.controllers.revisions import HASH, hash_of, patch_of
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest, to_object
+from wavetank.search.generation.pods import pod_template
+
+LABELS = {"app": "web"}
+HOLD = "example.com/hold"
+"""A finalizer that only a user removes."""
+
+
+def versioned_spec(choices: Choices, draft: Draft) -> Manifest:
+    """Return the selector, the template and the other fields that both kinds have."""
+    template = pod_template(choices, draft, LABELS)
+    metadata = template["metadata"]
+    if track := choices.pick("label", None, None, None, None, "a", "b"):
+        metadata["labels"]["track"] = track
+    if note := choices.pick("annotation", None, None, None, None, "a", "b"):
+        metadata["annotations"] = {"example.com/note": note}
+    if choices.flag("finalizer", 12):
+        metadata["finalizers"] = [HOLD]
+        draft.extend("patches", ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": None}}))
+    selector: Manifest = {"matchLabels": dict(LABELS)}
+    if choices.flag("matchExpressions", 8):
+        selector = {"matchExpressions": [{"key": "app", "operator": "In", "values": ["web"]}]}
+    draft.emphasis |= {"roll_out": 3, "delete_pod": 1.5, "lose_readiness": 2}
+    return {
+        "selector": selector,
+        "template": template,
+        "minReadySeconds": choices.pick("minReadySeconds", 0, 0, 0, 10, 25),
+        "revisionHistoryLimit": choices.pick("historyLimit", None, None, 0, 1),
+    }
+
+
+def change_cause(choices: Choices) -> Manifest:
+    """Return a workload's metadata, with or without an annotation for its revisions to inherit."""
+    cause = choices.pick("cause", None, None, None, "a", "b")
+    return {"annotations": cause and {"kubernetes.io/change-cause": cause}}
+
+
+def add_old_revisions(choices: Choices, draft: Draft, owner: Manifest) -> None:
+    """Add orphaned ControllerRevisions, as an earlier workload of the same name leaves them.
+
+    Each letter of the choice adds one, with the next revision number: ``s`` has the same template,
+    ``d`` is a duplicate of that under another name, and ``o`` has another template. ``c`` has
+    another template under the name that the current one needs, and is not selected.
+    """
+    other = deepcopy(owner)
+    other["spec"]["template"]["spec"]["containers"][0]["image"] = "web:0"
+    same, old = (patch_of(to_object(each).spec.template) for each in (owner, other))
+    letters = choices.pick("revisions", "", "", "s", "o", "so", "os", "c", "sd", "sdo")
+    for number, letter in enumerate(letters, 1):
+        hashed = hash_of(old if letter == "o" else same, int(letter == "d"))
+        labels = {HASH: hashed} | ({} if letter == "c" else LABELS)
+        draft.add(
+            "ControllerRevision",
+            f"{owner['metadata']['name']}-{hashed}",
+            metadata={"labels": labels},
+            data=thaw(same if letter in "sd" else old),
+            revision=number,
+        )
+    draft.extend("deletions", ObjectDeletion("ControllerRevision", "default/*"))
+    draft.extend("patches", *_ownership_patches("ControllerRevision"))
+
+
+def allow_pod_failures(draft: Draft) -> None:
+    """Let users make a pod fail, hold it with a finalizer, and delete it by force."""
+    draft.extend(
+        "patches",
+        ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}),
+        ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": [HOLD]}}),
+        ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": None}}),
+    )
+    draft.emphasis["time"] = 2
+
+
+def allow_pod_relabelling(draft: Draft) -> None:
+    """Let users orphan a pod, and move it out of the selector and back."""
+    draft.extend("patches", *_ownership_patches("Pod"))
+    draft.emphasis["delete_with"] = 3
+
+
+def _ownership_patches(kind: str) -> list[ObjectPatch]:
+    changes: list[Manifest] = [
+        {"labels": {"app": None}},
+        {"labels": LABELS},
+        {"ownerReferences": None},
+    ]
+    return [ObjectPatch(kind, "default/*", {"metadata": each}) for each in changes]
+
+
+def add_namesake(draft: Draft, owner: Manifest) -> None:
+    """Add a copy of a workload to another namespace."""
+    metadata = {"namespace": "other"}
+    draft.add(owner["kind"], owner["metadata"]["name"], metadata=metadata, spec=owner["spec"])

@@ -1,0 +1,187 @@
+"""Clusters around a HorizontalPodAutoscaler.
+
+Amounts are in percent of one pod's request, and the usual target is 50. A load of 150 therefore
+needs three pods, and 55 is at the tolerance for one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.nodes import add_nodes
+from wavetank.search.generation.pods import pod_template
+from wavetank.search.generation.subjects.replica_sets import BEGINS, LABELS, add_controller_settings
+
+LOADS = (50, 100, 150, 300, 10, 55, 90, 105, 0, None)
+
+HUGE_LOADS = (50 * 2**31, 50 * 2**32 + 50)
+"""Loads whose replica count would wrap around in an int32: to a negative number, and to one."""
+
+_METRIC_NAMES = {
+    "cpu": "cpu",
+    "cpuAverage": "cpu",
+    "container": "cpu",
+    "memory": "memory",
+    "pods": "rps",
+    "object": "hits",
+    "objectAverage": "hits",
+    "otherObject": "hits",
+    "external": "queue",
+    "externalAverage": "queue",
+}
+"""The name of the metric that each type of generated metric reads."""
+
+
+def _quantity(name: str, amount: int | None) -> str | None:
+    return None if amount is None else f"{amount}{'Mi' if name == 'memory' else 'm'}"
+
+
+def _metric(type: str, kind: str, goal: int) -> Manifest:
+    """Return a metric of one of the types in ``_METRIC_NAMES``, for a target of this kind."""
+    name = _METRIC_NAMES[type]
+    target: Manifest = {"type": "Utilization", "averageUtilization": goal}
+    if type == "pods" or type.endswith("Average"):
+        target = {"type": "AverageValue", "averageValue": _quantity(name, goal)}
+    elif type in ("object", "otherObject", "external"):
+        target = {"type": "Value", "value": _quantity(name, goal)}
+    resource, custom = (
+        {"name": name, "target": target},
+        {"metric": {"name": name}, "target": target},
+    )
+    if type == "container":
+        return {"type": "ContainerResource", "containerResource": resource | {"container": "web"}}
+    described = {"describedObject": _reference(kind, "www" if type == "otherObject" else "web")}
+    by_name: dict[str, Manifest] = {
+        "rps": {"type": "Pods", "pods": custom},
+        "hits": {"type": "Object", "object": custom | described},
+        "queue": {"type": "External", "external": custom},
+    }
+    return by_name.get(name, {"type": "Resource", "resource": resource})
+
+
+def _reference(kind: str, name: str) -> Manifest:
+    return {"apiVersion": "apps/v1", "kind": kind, "name": name}
+
+
+def _add_target(choices: Choices, draft: Draft, kind: str) -> Manifest:
+    template = pod_template(choices, draft, LABELS)
+    pod, requests = template["spec"], {"cpu": "100m", "memory": "100Mi"}
+    pod["containers"][0]["resources"] = {"requests": requests}
+    helper: Manifest = {"name": "helper", "image": "helper:1", "resources": {"requests": requests}}
+    match choices.pick("helper", *(None,) * 6, "container", "unsized", "sidecar", "init", "pod"):
+        case "container":
+            pod["containers"].append(helper)
+        case "unsized":
+            pod["containers"].append(helper | {"resources": None})
+        case "sidecar":
+            pod["initContainers"] = [helper | {"restartPolicy": "Always"}]
+        case "init":
+            pod["initContainers"] = [helper]
+        case "pod":
+            pod["resources"] = {"requests": {"cpu": "200m"}}
+    spec = {
+        "replicas": choices.pick("replicas", 1, 2, 2, 3, 0),
+        "selector": {"matchLabels": LABELS},
+        "template": template,
+    }
+    return draft.add(kind, "web", spec=spec)
+
+
+def _add_loads(
+    choices: Choices, draft: Draft, target: Manifest, scaler: Manifest, names: Iterable[str]
+) -> None:
+    """Declare the load for each metric, and let it change for the workload or for single pods."""
+    for name in names:
+        carrier = scaler if name == "queue" else target
+        annotations = carrier["metadata"].setdefault("annotations", {})
+        load = choices.pick(f"load.{name}", *LOADS, *HUGE_LOADS)
+        annotations[LOAD + name] = _quantity(name, load)
+        changes = [(carrier["kind"], "default/web", LOAD, amount) for amount in LOADS]
+        if name not in ("hits", "queue"):
+            changes += [("Pod", "default/web-*", USAGE, amount) for amount in (10, 60, 200)]
+        for kind, pattern, prefix, amount in changes:
+            body = {"metadata": {"annotations": {prefix + name: _quantity(name, amount)}}}
+            draft.extend("patches", ObjectPatch(kind, pattern, body))
+
+
+def add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manifest:
+    """Add a workload and its autoscaler with these types of metric. Return the autoscaler."""
+    add_nodes(choices, draft, ("a",))
+    kind = choices.pick("plane.kind", "ReplicaSet", "ReplicaSet", "Deployment")
+    target = _add_target(choices.within("web"), draft, kind)
+    goal, least = choices.pick("hpa.goal", 50, 50, 50, 150), choices.pick("hpa.min", 1, 1, 1, 2)
+    spec = {
+        "scaleTargetRef": _reference(kind, "web"),
+        "minReplicas": least,
+        "maxReplicas": max(least, choices.pick("hpa.max", 3, 5, 5, 2, 1)),
+        "metrics": [_metric(each, kind, goal) for each in types if each],
+    }
+    scaler = draft.add("HorizontalPodAutoscaler", "web", spec=spec)
+    _add_loads(choices, draft, target, scaler, dict.fromkeys(_METRIC_NAMES[t] for t in types if t))
+    scales = ({"spec": {"replicas": count}} for count in (0, 1, 4))
+    draft.extend("patches", *(ObjectPatch(kind, "default/web", each) for each in scales))
+    draft.extend("patches", ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}))
+    add_controller_settings(choices, draft)
+    draft.settings["begins"] = BEGINS
+    draft.emphasis |= {"time": 4, "patch_object": 2, "lose_readiness": 2}
+    return scaler
+
+
+def _scaling_rules(choices: Choices) -> Manifest:
+    def policy(type: str, value: int, seconds: int) -> Manifest:
+        return {"type": type, "value": value, "periodSeconds": seconds}
+
+    policies = {
+        "default": None,
+        "pods": [policy("Pods", 1, 60)],
+        "percent": [policy("Percent", 50, 60)],
+        "both": [policy("Pods", 1, 20), policy("Percent", 100, 120)],
+    }
+    return {
+        "stabilizationWindowSeconds": choices.pick("window", None, 0, 0, 60),
+        "policies": choices.choose("policies", policies),
+        "selectPolicy": choices.pick("select", None, None, "Min", "Disabled"),
+    }
+
+
+def autoscaler(choices: Choices, draft: Draft) -> None:
+    """An autoscaler with one or two metrics of any type, and sometimes a second autoscaler."""
+    first = choices.pick("hpa.metric", "cpu", "pods", *_METRIC_NAMES)
+    second = choices.pick("hpa.second", *(None,) * 4, "pods", "externalAverage", "cpu")
+    spec = add_autoscaled(choices, draft, first, second)["spec"]
+    if choices.flag("hpa.immediate"):
+        spec["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": 0}}
+    kind = spec["scaleTargetRef"]["kind"]
+    rivals: dict[str, tuple[str, str, str] | None] = {
+        "absent": None,
+        "shared": ("default", kind, "web"),
+        "otherName": ("default", kind, "gone"),
+        "otherKind": ("default", "StatefulSet", "web"),
+        "unknownKind": ("default", "Rollout", "web"),
+        "otherNamespace": ("other", kind, "web"),
+    }
+    if rival := choices.choose("rival", rivals, first=10):
+        other = {"scaleTargetRef": _reference(*rival[1:]), "minReplicas": 1, "maxReplicas": 5}
+        other = spec | other
+        draft.add("HorizontalPodAutoscaler", "www", metadata={"namespace": rival[0]}, spec=other)
+    if namespace := choices.pick("bystander", *(None,) * 6, "default", "other"):
+        labels = LABELS if namespace == "other" else {"app": "debug"}
+        metadata = {"namespace": namespace, "labels": labels}
+        pod = pod_template(choices.within("web"), draft, labels)["spec"]
+        draft.add("Pod", "bystander", metadata=metadata, spec=pod)
+
+
+def autoscaler_behavior(choices: Choices, draft: Draft) -> None:
+    """An autoscaler with stabilization windows and scaling policies."""
+    scaler = add_autoscaled(choices, draft, choices.pick("hpa.metric", "externalAverage", "pods"))
+    scaler["spec"]["behavior"] = {
+        "scaleUp": _scaling_rules(choices.within("up")),
+        "scaleDown": _scaling_rules(choices.within("down")),
+    }
+
+
+SUBJECTS = (autoscaler, autoscaler_behavior)

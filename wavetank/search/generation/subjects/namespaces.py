@@ -1,0 +1,78 @@
+"""Clusters around the deletion of a namespace."""
+
+from __future__ import annotations
+
+from wavetank.model.cluster.edits import ObjectDeletion
+from wavetank.search.generation.bound_pods import add_bound_pod, allow_release, run_only
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.nodes import node
+from wavetank.search.generation.pods import plain_pod_spec
+from wavetank.search.generation.revisions import HOLD
+
+NAME, NEIGHBOUR = "shop", "shop2"
+"""The namespace that is deleted, and one whose name begins alike."""
+
+CONTENTS: dict[str, Manifest] = {
+    "Secret": {},
+    "ServiceAccount": {},
+    "NetworkPolicy": {"spec": {"podSelector": {}}},
+    "Role": {},
+    "Lease": {},
+    "LimitRange": {"spec": {"limits": []}},
+    "Service": {"spec": {"ports": [{"port": 80}]}},
+    "PodDisruptionBudget": {"spec": {"selector": {}, "minAvailable": 1}},
+}
+"""Objects that a namespace may contain, by kind."""
+
+
+def _held(choices: Choices, name: str, one_in: int) -> Manifest:
+    return {"finalizers": [HOLD] if choices.flag(name, one_in) else None}
+
+
+def namespace_deletion(choices: Choices, draft: Draft) -> None:
+    """A namespace with pods, finalizers and a workload, in which users still create objects."""
+    controllers = ["namespace-controller"]
+    finalizers = ["example.com/cleanup", "kubernetes"] if choices.flag("finalizer", 6) else None
+    metadata = _held(choices, "held", 8)
+    draft.add("Namespace", NAME, metadata=metadata, spec={"finalizers": finalizers})
+    inside = {"namespace": NAME}
+    for name in "ab":
+        draft.add("ConfigMap", name, metadata=inside | _held(choices, f"{name}.held", 4))
+    draft.add("ConfigMap", "late", later=True, metadata=inside)
+    kinds = choices.pick("contents", "Secret", *CONTENTS, "all")
+    for kind in CONTENTS if kinds == "all" else (kinds,):
+        metadata = inside | _held(choices, "contents.held", 6)
+        draft.add(kind, "web", metadata=metadata, **CONTENTS[kind])
+    if choices.flag("neighbour"):
+        draft.add("Namespace", NEIGHBOUR)
+        draft.add("ConfigMap", "a", metadata={"namespace": NEIGHBOUR})
+    if choices.flag("nodes.present"):
+        draft.nodes.append(node("n1"))
+        for name, presence in (("p", "present"), ("q", "absent")):
+            if pod := add_bound_pod(choices, draft, name, presence, "later", namespace=NAME):
+                pod["spec"]["terminationGracePeriodSeconds"] = choices.pick(f"{name}.grace", 30, 6)
+        if choices.flag("plane.workload", 4):
+            template = {"metadata": {"labels": {"app": "set"}}, "spec": plain_pod_spec()}
+            spec = {"selector": {"matchLabels": {"app": "set"}}, "template": template}
+            draft.add("ReplicaSet", "set", metadata=inside, spec=spec)
+            controllers += ("replicaset-controller", "scheduler", "garbage-collector")
+    if choices.flag("plane.accounts", 3):
+        controllers.append("serviceaccount-controller")
+        draft.extend("deletions", ObjectDeletion("ServiceAccount", f"{NAME}/*"))
+    for kind in ("ConfigMap", "Pod", "Secret"):
+        allow_release(draft, kind, f"{NAME}/*")
+    allow_release(draft, "Namespace", NAME)
+    draft.extend("deletions", *(ObjectDeletion("Namespace", NAME, p) for p in ("", "Background")))
+    draft.settings["user_operations"] = (
+        "apply",
+        "delete_object",
+        "delete_pod",
+        "patch_object",
+        "delete_matching",
+    )
+    run_only(draft, *controllers)
+    draft.emphasis |= {"delete_matching": 6, "apply": 2, "racing_users": 2}
+
+
+SUBJECTS = (namespace_deletion,)

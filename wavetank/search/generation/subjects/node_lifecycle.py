@@ -1,0 +1,149 @@
+"""Clusters around node failures: node lifecycle, taint eviction and the pod garbage collector."""
+
+from __future__ import annotations
+
+from wavetank.model.api.selectors import Taint
+from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.search.generation.bare_pods import ALL_PODS, add_bare_pod, add_pod_operations
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.nodes import node
+from wavetank.search.generation.pods import plain_pod_spec
+
+NODE_LIFECYCLE, CORDON_TAINT = "node-lifecycle-controller", "cordon-taint-controller"
+UNREACHABLE, NOT_READY = "node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready"
+
+
+def _toleration(key: str | None, seconds: int | None = None) -> Manifest:
+    return {"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds}
+
+
+def _condition_patch(kind: str, status: str) -> ObjectPatch:
+    body = {"status": {"conditions": [{"type": kind, "status": status}]}}
+    return ObjectPatch("Node", "n*", body, "strategic", "status")
+
+
+def _pod_spec(choices: Choices) -> Manifest:
+    spec = plain_pod_spec(restart_policy=choices.pick("restartPolicy", None, None, None, "Never"))
+    if choices.flag("lingers", 3):
+        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 15}}}
+    return spec
+
+
+NODE_FAILURE_TOLERATIONS: dict[str, list[Manifest]] = {
+    "default": [],
+    "brief": [_toleration(UNREACHABLE, 20), _toleration(NOT_READY, 20)],
+    "none": [_toleration(UNREACHABLE, 0), _toleration(NOT_READY, 0)],
+    "onlyNotReady": [_toleration(UNREACHABLE, 20), _toleration(NOT_READY)],
+    "forever": [_toleration(None)],
+}
+
+
+def unreachable_nodes(choices: Choices, draft: Draft) -> None:
+    """Nodes in one or two zones that stop reporting or report problems, alone or together."""
+    nodes = choices.within("nodes")
+    zones = nodes.pick("zones", "aa", "aa", "ab", "a", "aab", "aaa", "aaaa", "aaab")
+    for number, zone in enumerate(zones, 1):
+        draft.nodes.append(node(f"n{number}", zone))
+    if nodes.flag("region", 5):
+        draft.nodes[-1]["metadata"]["labels"]["topology.kubernetes.io/region"] = "other"
+    if nodes.flag("unreported", 6):
+        draft.nodes[0]["status"]["conditions"] = []
+    flags = {
+        "node-monitor-grace-period": nodes.pick("gracePeriod", 50, 20, 20),
+        "large-cluster-size-threshold": nodes.pick("largeCluster", 50, 3, 4),
+    }
+    cordon = (CORDON_TAINT,) if nodes.flag("cordonTaint") else ()
+    draft.settings |= {"flags": FrozenMap(flags), "controllers": (NODE_LIFECYCLE, *cordon)}
+    for name in ("a", "b")[: choices.pick("pods", 1, 2, 0)]:
+        pod = choices.within(name)
+        spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", NODE_FAILURE_TOLERATIONS)}
+        on = f"n{min(pod.pick('node', 1, 1, 2), len(zones))}"
+        add_bare_pod(pod, draft, name, spec, node=on, later=pod.flag("later", 5))
+    problem = choices.pick("nodes.problem", "PIDPressure", "NetworkUnavailable", "MemoryPressure")
+    draft.extend(
+        "patches",
+        _condition_patch("Ready", "False"),
+        _condition_patch(problem, "True"),
+        _condition_patch(problem, "False"),
+    )
+    draft.faults |= {"cut node": 5, "crash node": 3}
+    draft.emphasis |= {
+        "time": 3,
+        "cut_node": 16,
+        "crash_node": 6,
+        "cordon": 5,
+        "remove_node": 4,
+        "taint_node": 3,
+    }
+
+
+TAINT_TOLERATIONS: dict[str, list[Manifest]] = {
+    "none": [],
+    "brief": [_toleration("repair", 15)],
+    "both": [_toleration("repair", 15), _toleration("upgrade", 40)],
+    "oneForever": [_toleration("repair"), _toleration("upgrade", 40)],
+    "twice": [_toleration("repair", 40), _toleration("repair", 15)],
+    "zero": [_toleration("repair", 0)],
+    "negative": [_toleration("repair", -1)],
+    "anyKey": [_toleration(None, 15)],
+    "otherValue": [{"key": "repair", "value": "other", "effect": "NoExecute"}],
+    "otherEffect": [{"key": "repair", "operator": "Exists", "effect": "NoSchedule"}],
+}
+
+TAINT_SETS: tuple[tuple[tuple[str, str], ...], ...] = (
+    (),
+    (("repair", "NoExecute"),),
+    (("upgrade", "NoExecute"),),
+    (("repair", "NoExecute"), ("upgrade", "NoExecute")),
+    (("repair", "NoSchedule"),),
+)
+"""The keys and effects of the taints that a user may give a node, replacing those that it has."""
+
+
+def taint_eviction(choices: Choices, draft: Draft) -> None:
+    """Pods with time-limited tolerations, on a node whose taints users change."""
+    taints = [[{"key": key, "effect": effect} for key, effect in each] for each in TAINT_SETS]
+    draft.nodes += [node(f"n{n + 1}") for n in range(choices.pick("nodes.count", 1, 1, 2))]
+    draft.nodes[0]["spec"]["taints"] = taints[choices.pick("nodes.taints", 0, 0, 1, 3)]
+    draft.settings["controllers"] = (NODE_LIFECYCLE, CORDON_TAINT)
+    draft.extend("patches", *(ObjectPatch("Node", "n*", {"spec": {"taints": e}}) for e in taints))
+    tolerate = {"op": "add", "path": "/spec/tolerations/0", "value": {"operator": "Exists"}}
+    draft.extend("patches", ObjectPatch("Pod", ALL_PODS, [tolerate], "json"))
+    for name in ("a", "b", "c")[: choices.pick("pods", 1, 2, 3)]:
+        pod = choices.within(name)
+        spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", TAINT_TOLERATIONS)}
+        on = f"n{min(pod.pick('node', 1, 1, 2), len(draft.nodes))}"
+        add_bare_pod(pod, draft, name, spec, node=on, later=pod.flag("later", 4))
+    add_pod_operations(draft)
+    draft.emphasis |= {"time": 2.5, "patch_object": 2, "cordon": 5}
+
+
+def pod_garbage_collection(choices: Choices, draft: Draft) -> None:
+    """Pods that have terminated, are stuck terminating, or are bound to a node that is missing."""
+    nodes = choices.within("nodes")
+    draft.nodes += [node(f"n{number + 1}") for number in range(nodes.pick("count", 1, 2))]
+    draft.spare_nodes.append(node("n3"))
+    lifecycle = (NODE_LIFECYCLE,) if nodes.flag("lifecycle", 3) else ()
+    draft.settings |= {
+        "controllers": ("pod-garbage-collector", *lifecycle),
+        "flags": FrozenMap({"terminated-pod-gc-threshold": nodes.pick("threshold", 100, 1, 1, 2)}),
+        "taints": (Taint("node.kubernetes.io/out-of-service", "nodeshutdown", "NoExecute"),),
+    }
+    for name in ("b", "c", "d", "a")[: choices.pick("pods", 1, 2, 3, 4)]:
+        pod = choices.within(name)
+        spec = _pod_spec(pod) | {"restartPolicy": pod.pick("policy", None, "Never", "Never")}
+        on = pod.pick("node", "n1", "n1", "n1", "n2", "n3", None)
+        add_bare_pod(pod, draft, name, spec, node=on, later=pod.flag("later", 3))
+    add_pod_operations(draft)
+    evicted = {"status": {"phase": "Failed", "reason": "Evicted"}}
+    draft.extend(
+        "patches",
+        _condition_patch("Ready", "False"),
+        ObjectPatch("Pod", ALL_PODS, evicted, subresource="status"),
+    )
+    draft.emphasis |= {"time": 3, "cut_node": 6, "taint_node": 6, "remove_node": 8, "switch_off": 3}
+
+
+SUBJECTS = (unreachable_nodes, taint_eviction, pod_garbage_collection)

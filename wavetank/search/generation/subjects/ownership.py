@@ -1,0 +1,94 @@
+"""Clusters around the garbage collector: graphs of owner references, and cascading deletion."""
+
+from __future__ import annotations
+
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.search.generation.bound_pods import allow_release, run_only
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.nodes import add_nodes
+from wavetank.search.generation.pods import pod_template
+from wavetank.search.generation.policies import add_service
+from wavetank.search.generation.revisions import HOLD, LABELS
+
+POLICIES = ("Background", "Foreground", "Orphan")
+
+CONFIG_MAPS, CLUSTER_ROLES = "abcd", "rs"
+"""The names of the objects in an owner graph, in order of creation."""
+
+OWNERS = {
+    "a": ("", "", "", "B", "C", "R", "A"),
+    "b": ("A", "A", "a", "", "AR", "Ax", "x", "y", "Au", "AC"),
+    "c": ("", "B", "B", "b", "A", "AB", "Ab", "aB"),
+    "d": ("", "C", "BC", "A", "B"),
+    "r": ("", "", "", "A", "S", "x"),
+    "s": ("", "R", "r", "A", "Rx"),
+}
+"""The options for each object's owners, one letter per reference. A capital letter sets
+``blockOwnerDeletion``. ``x`` does not exist, ``y`` is a deleted namesake of ``a``, and ``u`` has a
+kind that is not served.
+"""
+
+
+def _reference(letter: str, with_uid: bool = True) -> Manifest:
+    name, names = letter.lower(), CONFIG_MAPS + CLUSTER_ROLES
+    api_version, kind = "v1", "ConfigMap"
+    if name in CLUSTER_ROLES:
+        api_version, kind = "rbac.authorization.k8s.io/v1", "ClusterRole"
+    elif name == "u":
+        api_version = "example.com/v1"
+    reference: Manifest = {"apiVersion": api_version, "kind": kind, "name": name.replace("y", "a")}
+    if with_uid:  # the API server numbers the UIDs in order of creation
+        reference["uid"] = f"uid-{names.index(name) + 1:04}" if name in names else f"uid-of-{name}"
+    return reference | ({"blockOwnerDeletion": True} if letter.isupper() else {})
+
+
+def _allow_deletions(draft: Draft, kind: str, pattern: str) -> None:
+    draft.extend("deletions", *(ObjectDeletion(kind, pattern, each) for each in POLICIES))
+    allow_release(draft, kind, pattern)
+
+
+def owner_graph(choices: Choices, draft: Draft) -> None:
+    """ConfigMaps and ClusterRoles that own each other: chains, diamonds, cycles, invalid owners."""
+    for name, options in OWNERS.items():
+        own = choices.within(name)
+        finalizer = own.pick("finalizer", *(None,) * 6, HOLD, HOLD, "orphan", "foregroundDeletion")
+        metadata: Manifest = {
+            "ownerReferences": [_reference(each) for each in own.pick("owners", *options)],
+            "finalizers": [finalizer],
+        }
+        if name == "d" and own.flag("elsewhere", 3):
+            metadata["namespace"] = "other"
+        draft.add("ConfigMap" if name in CONFIG_MAPS else "ClusterRole", name, metadata=metadata)
+    for owners in ("", "A", "a", "B", "D", "AD"):
+        references = [_reference(each, with_uid=False) for each in owners] or None
+        body = {"metadata": {"ownerReferences": references}}
+        draft.extend("patches", ObjectPatch("ConfigMap", "default/*", body))
+    draft.extend("patches", ObjectPatch("ConfigMap", "default/*", {"data": {"edited": "true"}}))
+    _allow_deletions(draft, "ConfigMap", "default/*")
+    _allow_deletions(draft, "ClusterRole", "r")
+    run_only(draft, "config-garbage-collector")
+    draft.emphasis |= {"delete_matching": 4, "time": 0.3}
+
+
+def cascading_deletion(choices: Choices, draft: Draft) -> None:
+    """A Deployment whose levels are deleted with every policy, while its controllers work."""
+    add_nodes(choices, draft, ("a",))
+    web = choices.within("web")
+    template = pod_template(web, draft, LABELS)
+    template["metadata"]["finalizers"] = [HOLD] if web.flag("heldPods", 4) else None
+    spec = {
+        "replicas": web.pick("replicas", 1, 1, 2),
+        "selector": {"matchLabels": LABELS},
+        "template": template,
+    }
+    finalizers = [HOLD] if web.flag("held", 5) else None
+    draft.add("Deployment", "web", metadata={"finalizers": finalizers}, spec=spec)
+    if choices.flag("service", 3):
+        add_service(choices.within("service"), draft, LABELS)
+    for kind in ("Deployment", "ReplicaSet", "Pod"):
+        _allow_deletions(draft, kind, "default/*")
+    draft.emphasis |= {"delete_matching": 3, "delete_with": 3, "apply": 2}
+
+
+SUBJECTS = (owner_graph, cascading_deletion)

@@ -1,0 +1,190 @@
+"""Clusters around the EndpointSlice and Endpoints controllers."""
+
+from __future__ import annotations
+
+from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.search.generation.bound_pods import (
+    add_bound_pod,
+    allow_pod_changes,
+    allow_release,
+    run_only,
+)
+from wavetank.search.generation.choices import Choices
+from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.nodes import ZONE, add_nodes, node
+from wavetank.search.generation.pods import pod_template
+from wavetank.search.generation.revisions import HOLD, LABELS
+
+SLICES, ENDPOINTS = "endpointslice-controller", "endpoint-controller"
+
+SERVICE_NAME, MANAGED_BY = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
+
+_HTTP = {"name": "http", "port": 80, "targetPort": "http"}
+_METRICS = {"name": "metrics", "port": 9090}
+
+PORTS: dict[str, list[Manifest]] = {
+    "number": [{"port": 80, "targetPort": 8080}],
+    "named": [_HTTP],
+    "two": [_HTTP, _METRICS],
+    "swapped": [_METRICS, _HTTP],
+    "udp": [_HTTP | {"protocol": "UDP"}, _METRICS],
+    "appProtocol": [{"port": 80, "targetPort": 8080, "appProtocol": "http"}],
+}
+
+SELECTORS: dict[str, Manifest | None] = {
+    "web": LABELS,
+    "db": {"app": "db"},
+    "front": LABELS | {"tier": "front"},
+    "none": None,
+}
+
+
+def _add_service(choices: Choices, draft: Draft, name: str, namespace: str = "default") -> None:
+    spec: Manifest = {
+        "selector": choices.choose("selector", SELECTORS, first=9),
+        "ports": choices.choose("ports", PORTS, first=2),
+        "publishNotReadyAddresses": choices.flag("unready", 4),
+    }
+    match choices.pick("type", *(None,) * 6, "headless", "headless", "portless", "external"):
+        case "headless":
+            spec["clusterIP"] = "None"
+        case "portless":
+            spec |= {"clusterIP": "None", "ports": None}
+        case "external":
+            spec |= {"type": "ExternalName", "externalName": "example.com"}
+    distribution = choices.pick("traffic", *(None,) * 4, "PreferSameZone", "PreferSameNode")
+    labels: dict[str, Manifest] = {
+        "none": {},
+        "a": {"team": "a"},
+        "b": {"team": "b"},
+        "reserved": {SERVICE_NAME: "other", "service.kubernetes.io/headless": ""},
+    }
+    metadata = {
+        "namespace": namespace,
+        "labels": choices.choose("labels", labels, first=3),
+        "finalizers": [HOLD] if choices.flag("held", 6) else None,
+    }
+    draft.add("Service", name, metadata=metadata, spec=spec | {"trafficDistribution": distribution})
+
+
+def _add_backend(choices: Choices, draft: Draft, name: str, *presence: str) -> None:
+    pod = add_bound_pod(choices, draft, name, *presence)
+    if pod is None:
+        return
+    choices, spec = choices.within(name), pod["spec"]
+    port = {"name": "http", "containerPort": 8080}
+    match choices.pick("port", "same", "same", "other", "udp", "none", "sidecar", "init"):
+        case "same":
+            spec["containers"][0]["ports"] = [port]
+        case "other":
+            admin = {"name": "admin", "containerPort": 9000}
+            spec["containers"][0]["ports"] = [admin, port | {"containerPort": 8081}]
+        case "udp":
+            spec["containers"][0]["ports"] = [port | {"protocol": "UDP"}]
+        case "sidecar" | "init" as role:
+            policy = "Always" if role == "sidecar" else None
+            proxy = {"name": "proxy", "image": "proxy:1", "ports": [port], "restartPolicy": policy}
+            spec["initContainers"] = [proxy]
+    if subdomain := choices.pick("subdomain", None, None, None, "web", "db"):
+        spec |= {"hostname": None if name == "c" else name, "subdomain": subdomain}
+    if choices.flag("front", 4):
+        pod["metadata"]["labels"]["tier"] = "front"
+    if name == "b":
+        spec["nodeName"] = draft.nodes[-1]["metadata"]["name"]
+
+
+def _set_slice_size(choices: Choices, draft: Draft, *sizes: int) -> None:
+    if size := choices.pick("plane.sliceSize", *sizes):
+        draft.settings["flags"] = FrozenMap({"max-endpoints-per-slice": size})
+
+
+def _allow_slice_changes(draft: Draft) -> None:
+    changes: tuple[Manifest, ...] = (
+        {"endpoints": []},
+        {"metadata": {"labels": {"edited": "true"}}},
+        {"metadata": {"labels": {MANAGED_BY: "example.com"}}},
+        {"metadata": {"labels": {SERVICE_NAME: None}}},
+        {"metadata": {"ownerReferences": None}},
+        {"metadata": {"finalizers": [HOLD]}},
+    )
+    draft.extend("patches", *(ObjectPatch("EndpointSlice", "default/*", each) for each in changes))
+    allow_release(draft, "EndpointSlice", "default/*")
+    draft.extend("deletions", ObjectDeletion("EndpointSlice", "default/*"))
+
+
+def service_endpoints(choices: Choices, draft: Draft) -> None:
+    """A Service and bare pods that differ in ports, readiness, hostname and zone."""
+    for number, zone in enumerate(choices.pick("nodes.zones", "a", "a", "ab", "a-"), 1):
+        draft.nodes.append(node(f"n{number}", zone))
+        if zone == "-":
+            del draft.nodes[-1]["metadata"]["labels"][ZONE]
+    _add_service(choices.within("web"), draft, "web")
+    match choices.pick("second", None, None, None, "overlapping", "namesake"):
+        case "overlapping":
+            _add_service(choices.within("second"), draft, "db")
+        case "namesake":
+            _add_service(choices.within("second"), draft, "web", "other")
+    _add_backend(choices, draft, "a", "present", "present", "later")
+    for name in "bc":
+        _add_backend(choices, draft, name, "absent", "present", "later")
+    if len(draft.nodes) > 1 and choices.flag("nodes.late", 4):
+        draft.spare_nodes.append(draft.nodes.pop())
+    _set_slice_size(choices, draft, 0, 0, 1, 2)
+    allow_pod_changes(draft)
+    allow_release(draft, "Service", "default/*")
+    _allow_slice_changes(draft)
+    controllers = {
+        "slices": (SLICES,),
+        "collected": (SLICES, "garbage-collector"),
+        "endpoints": (ENDPOINTS,),
+        "all": (SLICES, ENDPOINTS, "garbage-collector"),
+    }
+    running = choices.choose("plane.controllers", controllers)
+    if ENDPOINTS in running:
+        draft.extend("patches", ObjectPatch("Endpoints", "default/*", {"subsets": None}))
+        draft.extend("deletions", ObjectDeletion("Endpoints", "default/*"))
+        if choices.flag("manual", 4):
+            draft.add("Endpoints", "manual")
+    run_only(draft, *running)
+    draft.emphasis |= {"lose_readiness": 3, "edit": 2, "time": 0.5}
+
+
+def slice_packing(choices: Choices, draft: Draft) -> None:
+    """More pods than one EndpointSlice holds, which users move in and out of the Service."""
+    draft.nodes.append(node("n1"))
+    spec = {"selector": LABELS, "ports": choices.choose("ports", PORTS, first=5)}
+    draft.add("Service", "web", spec=spec)
+    for name in "abcde"[: choices.pick("pods", 3, 4, 5)]:
+        labels = {"app": choices.pick(f"{name}.app", "web", "web", "db")}
+        pod = {"containers": [{"name": "web", "image": "web:1"}], "nodeName": "n1"}
+        draft.add("Pod", name, metadata={"labels": labels}, spec=pod)
+    _set_slice_size(choices, draft, 2, 3, 1)
+    allow_pod_changes(draft)
+    _allow_slice_changes(draft)
+    run_only(draft, SLICES)
+    draft.emphasis |= {"patch_object": 2, "time": 0.3}
+
+
+def workload_service(choices: Choices, draft: Draft) -> None:
+    """A Service in front of a workload that rolls out, or whose pods keep their names."""
+    add_nodes(choices, draft)
+    web = choices.within("web")
+    spec = {
+        "replicas": web.pick("replicas", 1, 2),
+        "selector": {"matchLabels": LABELS},
+        "template": pod_template(web, draft, LABELS),
+    }
+    if choices.flag("plane.statefulSet"):
+        draft.add("StatefulSet", "web", spec=spec | {"serviceName": "web"})
+    else:
+        draft.add("Deployment", "web", spec=spec)
+    _add_service(choices.within("service"), draft, "web")
+    _set_slice_size(choices, draft, 0, 1)
+    allow_release(draft, "Service", "default/*")
+    if choices.flag("plane.endpoints"):
+        draft.controllers.add(ENDPOINTS)
+    draft.emphasis |= {"roll_out": 2, "delete_pod": 2, "lose_readiness": 2}
+
+
+SUBJECTS = (service_endpoints, slice_packing, workload_service)

@@ -1,0 +1,96 @@
+"""The configurations of a hunt: built from manifests, and constrained by the user's options."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import attrs
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.variants.restrictions import UNRESTRICTED, Restrictions, fault_named
+from wavetank.model.interface import Model
+from wavetank.model.values import frozen
+from wavetank.search.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUNDS, apply_settings
+from wavetank.search.hunts.fault_filter import disable_faults, fault_names
+
+
+@frozen
+class ConfigConstraints:
+    """What the user requires of every configuration in a hunt.
+
+    - ``settings``: words such as ``members=5``.
+    - ``disabled``: faults that never happen.
+    """
+
+    layer: Model[Any]
+    settings: tuple[str, ...]
+    restrictions: Restrictions
+    disabled: tuple[str, ...]
+
+    @classmethod
+    def of(
+        cls,
+        layer: Model[Any],
+        config: Any,
+        settings: Sequence[str],
+        restrictions: Restrictions,
+        without: Sequence[str],
+    ) -> ConfigConstraints:
+        """Resolve the fault names in ``without``. Raises ``BadInput``."""
+        known = fault_names(config)
+        disabled = tuple(name if name in known else fault_named(layer, name) for name in without)
+        return cls(layer, tuple(settings), restrictions, disabled)
+
+    @property
+    def is_explicit(self) -> bool:
+        """Whether there are settings or restrictions, which a counterexample must keep."""
+        return bool(self.settings) or self.restrictions != UNRESTRICTED
+
+    @property
+    def resizes(self) -> bool:
+        """Whether a setting resizes the example cluster. Variants have clusters of their own."""
+        return any(word.partition("=")[0] in CLUSTER_SIZE_BOUNDS for word in self.settings)
+
+    def reject_sizes(self) -> None:
+        """Raise ``BadInput`` if a setting would resize a cluster that manifests define."""
+        if self.resizes:
+            raise BadInput(
+                "nodes=, replicas= and pods= resize the example cluster, and cannot be used with "
+                "manifests; add Nodes or change the replicas in the manifests"
+            )
+
+    def apply(self, config: Any) -> Any:
+        """Return the configuration under these constraints. Raises ``BadInput``."""
+        if self.settings:
+            config = apply_settings(self.layer, self.settings, config)
+        return disable_faults(self.restrictions.apply(self.layer, config), self.disabled)
+
+    def try_apply(self, config: Any) -> Any | None:
+        """Return the configuration under these constraints, or None if it cannot meet them."""
+        try:
+            return self.apply(config)
+        except BadInput:
+            return None
+
+
+def load_manifests(
+    layer: Model[Any], paths: Sequence[str]
+) -> tuple[Any, tuple[str, ...], tuple[str, ...]]:
+    """Return the manifests' configuration, and notes on what was generated and what was left out.
+
+    Raises ``BadInput``, also if the model has no cluster.
+    """
+    from wavetank.manifests.inventory.configuration import load_manifest_world
+
+    if layer.name not in CLUSTER_MODELS:
+        raise BadInput(
+            f"the {layer.name} model cannot run manifests; choose from: {', '.join(CLUSTER_MODELS)}"
+        )
+    loaded = load_manifest_world(paths)
+    if layer.name == "full":
+        config = evolve(layer.config(), kube=loaded.config)
+    else:
+        config = layer.config(**attrs.asdict(loaded.config, recurse=False))
+    return config, loaded.made_up, loaded.left_out

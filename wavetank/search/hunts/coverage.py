@@ -1,0 +1,96 @@
+"""Coverage of a hunt: what is recorded for each model, and the report on it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from contextlib import AbstractContextManager
+from operator import add
+from typing import TYPE_CHECKING, Any
+
+from attrs import field
+
+from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.support.errors import BadInput
+from wavetank.model.interface import Model
+from wavetank.model.values import frozen
+
+if TYPE_CHECKING:
+    from wavetank.core.conditions.recording import Probes
+    from wavetank.core.conditions.report import ConditionReport
+
+
+@frozen
+class ReachedConditions:
+    """The numbers of the goals that were ``reached``, and of those that are ``inapplicable``."""
+
+    reached: frozenset[int] = frozenset()
+    inapplicable: frozenset[int] = frozenset()
+
+    @classmethod
+    def of(cls, probes: Probes) -> ReachedConditions:
+        """Return what a recording has seen so far."""
+        return cls(probes.reached(), probes.inapplicable())
+
+    @classmethod
+    def union(cls, parts: Iterable[ReachedConditions | None]) -> ReachedConditions | None:
+        """Return what several recordings have seen together, or None if there are none."""
+        known = [part for part in parts if part is not None]
+        reached = frozenset[int]().union(*(part.reached for part in known))
+        inapplicable = frozenset[int]().union(*(part.inapplicable for part in known))
+        return cls(reached, inapplicable) if known else None
+
+
+@frozen
+class ScenarioCoverage:
+    """What the scenarios of a hunt covered.
+
+    - ``played``, ``seeds``: for each tier, the seeds played with all their branches, and all seeds.
+    - ``skipped``: the seeds whose cluster the hunt's options exclude.
+    - ``new``: the number of scenarios that the hunt generated.
+    - ``combinations``: those of features, disturbances and phases that were reached.
+    """
+
+    played: tuple[int, ...]
+    seeds: tuple[int, ...]
+    skipped: int
+    new: int
+    combinations: frozenset[tuple[str, ...]] = field(repr=False)
+
+    def merged(self, other: ScenarioCoverage | None) -> ScenarioCoverage:
+        """Return what two tasks covered together."""
+        if other is None:
+            return self
+        return ScenarioCoverage(
+            tuple(map(add, self.played, other.played)),
+            self.seeds,
+            self.skipped + other.skipped,
+            self.new + other.new,
+            self.combinations | other.combinations,
+        )
+
+
+def record_coverage(layer: Model[Any]) -> AbstractContextManager[Probes]:
+    """Record the conditions of a model's components. Raises ``BadInput`` for a user's model."""
+    from wavetank.core.conditions.recording import KUBERNETES_PACKAGES, record_conditions
+
+    by_component = {
+        "kube": KUBERNETES_PACKAGES,
+        "network": ("wavetank.model.services",),
+        "etcd": ("wavetank.model.etcd",),
+        "raft": ("wavetank.model.raft",),
+    }
+    packages = [name for each in layer.components for name in by_component.get(each.name, ())]
+    if not packages:
+        raise BadInput(f"--coverage measures the built-in models, and {layer.name} contains none")
+    forget_initial_states()
+    return record_conditions(thorough=True, packages=packages)
+
+
+def report_coverage(
+    layer: Model[Any], conditions: ReachedConditions, only: Collection[str] = ()
+) -> ConditionReport:
+    """Return the report, for ``only`` these components or paths if given. Raises ``BadInput``."""
+    from wavetank.core.conditions.report import condition_report
+
+    with record_coverage(layer) as probes:
+        return condition_report(probes.goals, conditions.reached, conditions.inapplicable, only)

@@ -1,0 +1,129 @@
+"""Runs the tasks of a hunt on an existing Dask cluster (``wavetank[dask]``).
+
+Dask reruns a task whose worker is lost. A task is a function of its arguments, so this does not
+change the result. Workers need the same wavetank release, and the user's files at the same paths.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from importlib import import_module
+from multiprocessing import Pipe
+from pathlib import Path
+from typing import Any
+
+from attrs import astuple
+
+from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.search.hunts import process_pool
+from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, Result, Task, TaskFinding
+from wavetank.version import __version__
+
+CONNECT_TIMEOUT_SECONDS = 10
+"""Timeout for connecting to the Dask scheduler, in seconds."""
+
+
+def _run_task_on_worker(task: Task, folder: str, version: str, topic: str) -> Result | None:
+    """Run a task in a new process, so that the user's files do not leak into the next hunt.
+
+    Intermediate findings go to the scheduler's event log under ``topic``. Returns None if the
+    deadline has already passed.
+    """
+    if version != __version__:
+        raise BadInput(
+            f"--dask: a worker has wavetank {__version__}; install version {version} there"
+        )
+    if task.until is not None and time.time() >= task.until:
+        return None
+    parent_pipe, child_pipe = Pipe()
+    with child_pipe:  # a Dask worker is a daemon, so multiprocessing cannot start a child
+        process = subprocess.Popen(
+            [sys.executable, "-P", "-m", process_pool.__name__, str(child_pipe.fileno())],
+            pass_fds=[child_pipe.fileno()],
+            cwd=folder if Path(folder).is_dir() else None,
+            env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
+        )
+    with process, parent_pipe:
+        parent_pipe.send(task)
+        while isinstance(message := process_pool.receive_message(parent_pipe), TaskFinding):
+            import_module("distributed").get_worker().log_event(topic, astuple(message))
+    if message is None or message.is_interrupted:
+        raise RuntimeError(f"the worker process of task {task.number} died")
+    return message
+
+
+class DaskPool:
+    """Task pool backed by the Dask scheduler at ``address``. Raises ``BadInput`` if unreachable."""
+
+    def __init__(self, address: str) -> None:
+        try:
+            self._dask: Any = import_module("distributed")
+        except ImportError:
+            raise BadInput("--dask needs Dask: pip install distributed") from None
+        try:
+            self._client = self._dask.Client(address, timeout=CONNECT_TIMEOUT_SECONDS)
+        except (OSError, ValueError, TypeError) as error:
+            raise BadInput(
+                f"--dask {truncate_name(address)}: {error}; "
+                "expected the address of a running scheduler, such as tcp://127.0.0.1:8786"
+            ) from None
+        self._futures: list[Any] = []
+        self._topic = f"wavetank {self._client.id}"
+        self._told: set[TaskFinding] = set()
+        self._until: float | None = None
+
+    @property
+    def threads(self) -> int:
+        """The number of tasks that the cluster runs at once."""
+        return sum(self._client.nthreads().values())
+
+    def give(self, task: Task) -> None:
+        """Submit a task. Tasks with lower numbers have priority."""
+        arguments = (task, str(Path.cwd()), __version__, self._topic)
+        future = self._client.submit(
+            _run_task_on_worker,
+            *arguments,
+            pure=False,
+            priority=-task.number,
+            retries=process_pool.MAX_TASK_ATTEMPTS - 1,
+        )
+        self._futures.append(future)
+        self._until = task.until
+
+    def wait(self, seconds: float) -> Result | TaskFinding | None:
+        """Return the next result or finding, or None if none arrives within ``seconds``."""
+        if found := next(self._found(), None):
+            return found
+        with suppress(TimeoutError):
+            self._dask.wait(self._futures, timeout=seconds, return_when="FIRST_COMPLETED")
+        for future in self._futures:
+            if future.done():
+                part: Result | None = future.result()
+                self._futures.remove(future)
+                return part
+        return None
+
+    def _found(self) -> Iterator[TaskFinding]:
+        for _, event in self._client.get_events(self._topic):
+            if (found := TaskFinding(*event)) not in self._told:
+                self._told.add(found)
+                yield found
+
+    def stop(self) -> Iterator[Result | TaskFinding]:
+        """Yield the results and findings so far. Tasks cannot be interrupted, but have a
+        deadline.
+        """
+        if self._until is not None and time.time() >= self._until:
+            with suppress(TimeoutError):
+                self._dask.wait(self._futures, timeout=SHUTDOWN_GRACE_SECONDS)
+        yield from filter(None, (f.result() for f in self._futures if f.status == "finished"))
+        yield from self._found()
+
+    def close(self) -> None:
+        """Release this hunt's tasks and disconnect. The cluster keeps running."""
+        self._client.close()

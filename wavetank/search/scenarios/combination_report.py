@@ -1,0 +1,114 @@
+"""The share of all combinations that a hunt reached.
+
+The totals come from the generator, not from any run. They are full products within each subject, so
+they include combinations that cannot occur, such as a rollout of a bare pod.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from math import comb, prod
+from random import Random
+
+from attrs import frozen
+
+from wavetank.search.generation.choices import Scalar
+from wavetank.search.generation.clusters import build_cluster
+from wavetank.search.generation.subjects import all_subjects
+from wavetank.search.scenarios.combinations import (
+    DISTURBANCE,
+    EDIT,
+    PAIR,
+    TRIPLE,
+    VALUE,
+    VARIATION,
+    Combination,
+    Covering,
+    is_feature,
+    value_combinations,
+)
+from wavetank.search.scenarios.phases import possible_phases
+from wavetank.search.scenarios.phrases import DISTURBANCES
+
+FRUITLESS_CLUSTERS = 4
+"""Clusters in a row without a new option, after which a subject's choices count as known.
+
+Some choices are made only if another took a certain option.
+"""
+
+
+@frozen
+class CombinationCoverage:
+    """The number of combinations of one ``kind``: ``reached``, and in ``total``."""
+
+    kind: str
+    reached: int
+    total: int
+
+
+def combination_report(
+    covered: Iterable[Combination], subjects: Collection[str] = ()
+) -> tuple[CombinationCoverage, ...]:
+    """Count the covered combinations of each kind, in these subjects or else in all."""
+    parts: dict[Combination, list[Combination]] = defaultdict(list)
+    for each in covered:
+        parts[each[:2]].append(each[2:])
+    reached: Counter[str] = Counter()
+    total: Counter[str] = Counter()
+    for subject in subjects or all_subjects():
+        values, edited, phases = _dimensions(subject)
+        features = {name for name, _ in values}
+        total[VALUE] += len(values)
+        reached[VALUE] += len(values.intersection(parts[VALUE, subject]))
+        factors: dict[str, Sequence[Collection[str]]] = {
+            PAIR: (features, features),
+            DISTURBANCE: (DISTURBANCES, phases),
+            EDIT: (edited, phases),
+            TRIPLE: (features, DISTURBANCES, phases),
+        }
+        for kind, axes in factors.items():
+            total[kind] += comb(len(features), 2) if kind == PAIR else prod(map(len, axes))
+            reached[kind] += sum(
+                all(part in axis for part, axis in zip(each, axes, strict=True))
+                for each in parts[kind, subject]
+            )
+    return tuple(CombinationCoverage(kind, reached[kind], n) for kind, n in total.items())
+
+
+def format_combinations(rows: Sequence[CombinationCoverage]) -> list[str]:
+    """Return the lines of a table of reached and total combinations."""
+    title = "combinations within a subject"
+    width = max(len(title), *(len(row.kind) for row in rows))
+    return [f"{title:{width}}  reached      total"] + [
+        f"{e.kind:{width}}  {e.reached:7,}  {e.total:9,}  {100 * e.reached // e.total:3} %"
+        for e in rows
+    ]
+
+
+def _dimensions(subject: str) -> tuple[set[Combination], set[str], set[str]]:
+    """Return a subject's values of features, the features that users edit, and its phases."""
+    random, nothing, fruitless = Random(0), Covering(), 0
+    used: Counter[tuple[str, Scalar]] = Counter()
+    values: set[Combination] = set()
+    edited: set[str] = set()
+    kinds: set[str] = set()
+
+    def least_used(name: str, options: Sequence[Scalar]) -> Scalar:
+        if not is_feature(name):
+            edited.update(str(each).partition("=")[0] for each in options if each)
+            return None
+        for each in nothing.uncovered(subject, name, options):
+            values.update(value[2:] for value in value_combinations(subject, name, each))
+        if name.startswith(VARIATION):
+            return options[0]
+        option = min(dict.fromkeys(options), key=lambda each: used[name, each] + random.random())
+        used[name, option] += 1
+        return option
+
+    while fruitless < FRUITLESS_CLUSTERS:
+        known = len(values)
+        config = build_cluster({"subject": subject}, least_used).config
+        kinds.update(each.kind for each in (*config.objects, *config.edits, *config.static_pods))
+        fruitless = fruitless + 1 if len(values) == known else 0
+    return values, edited, possible_phases(kinds)

@@ -1,0 +1,423 @@
+"""Scenario player: runs a script of disturbances on a cluster whose components work fairly.
+
+A script is a list of commands. It names no individual steps, so it keeps its meaning when the
+cluster or an earlier command changes. A command that does not apply does nothing. Patterns are
+shell patterns.
+
+- ``settle``: everything that is not held works until it is idle. No time passes.
+- ``work N``: the same, for at most N small steps.
+- ``wait N``: N times, ten seconds pass and the cluster settles.
+- ``jump N``: N seconds pass at once, and the cluster settles.
+- ``timer N``: N times, time advances to the next timer and the cluster settles.
+- ``hold PATTERN``: pause a process (``scheduler``), an informer (``job-controller/Pod``), an API
+  server (``api-2``) or what containers do (``become_ready``, ``stop_container``,
+  ``finish_container``, each optionally with ``:POD``). A failed node stays down likewise.
+- ``release [PATTERN]``: end that hold, or all holds and delays.
+- ``at SITE [N]``: work, waiting if necessary, until just before the Nth request that matches
+  ``PROCESS:VERB:KIND``, as in ``job-controller:Create:Pod``. Any command may follow, or one for
+  that request: ``send``, ``refuse_write``, ``lose_answer``, ``slow_answer``, ``suspend_handler``,
+  ``delay``, ``crash``.
+- ``fail_once FAULT [SITE]``: settle, while each distinct request meets ``refuse_write`` or
+  ``lose_answer`` the first time that it is sent.
+- ``edit N``, ``revert N``: make or undo one of the cluster's edits.
+- ``requests``: send the configured HTTP requests in order, and settle after each write.
+- ``order N``: components take their turns in another order.
+- ``walk SEED N``: take N random steps of any kind.
+- ``stop``: as the last command, end the run here, without the recovery phase.
+- ``ACTION [WORD...] [@N]``: take the Nth enabled action of that name whose fields contain the
+  words, as in ``delete_pod @1``, ``scale web 3`` or ``drain n1``.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from copy import copy
+from fnmatch import fnmatchcase
+from functools import lru_cache
+from random import Random
+from typing import Any
+
+import attrs
+
+from wavetank.core.runs.fair_schedule import FairSchedule, Order
+from wavetank.core.runs.guards import GuardCache
+from wavetank.core.runs.run import Run, why_not_enabled
+from wavetank.core.runs.sites import site_of
+from wavetank.core.runs.step_failures import STEP_ERRORS, running_step
+from wavetank.model.cluster.api_requests import configured_requests
+from wavetank.model.cluster.cast import KUBELET
+from wavetank.model.cluster.clock import PassTime, PassUntilDue
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.containers import OfPod
+from wavetank.model.cluster.failures import Crash, CrashNode, CutNode, HealNode
+from wavetank.model.cluster.leadership import Campaign
+from wavetank.model.cluster.programs import OfProgram
+from wavetank.model.cluster.servers import OfApiServer
+from wavetank.model.cluster.work import (
+    CATCH_UP_MOST,
+    CatchUp,
+    Receive,
+    ReceiveAnswer,
+    Reconcile,
+    Relist,
+    Restart,
+    Send,
+)
+from wavetank.model.interface import Action, Row
+from wavetank.model.sorts import ProcessName
+from wavetank.search.generation.clusters import Cluster
+from wavetank.search.generation.edits import addressed
+from wavetank.search.scenarios.combinations import (
+    Disturbance,
+    action_detail,
+    disturbances,
+    edit_detail,
+)
+from wavetank.search.walks.action_sampler import ActionSampler
+from wavetank.search.walks.random_walk import draw_swarm_weights, run_episode
+
+MAX_WORK_STEPS = 500
+"""Number of small steps after which a command stops waiting for the cluster to become idle."""
+
+MAX_AT_ROUNDS = 7
+"""Number of ten-second rounds that ``at`` waits for its request."""
+
+STOP = "stop"
+
+_DELAYING = ("delay", "slow_answer", "suspend_handler")
+"""The commands after which a request makes no progress until ``release``."""
+
+
+@lru_cache(maxsize=4096)
+def _matches_a_hold(action: Action, holds: tuple[str, ...]) -> bool:
+    return any(fnmatchcase(lane, each) for each in holds for lane in _lanes_of(action))
+
+
+def _lanes_of(action: Action) -> tuple[str, ...]:
+    """Return the names by which a hold can refer to a step."""
+    if isinstance(action, Receive | Relist):
+        return action.informer, action.informer.partition("/")[0]
+    if isinstance(action, OfPod):
+        return action.kind(), f"{action.kind()}:{action.pod.rpartition('/')[2]}"
+    if isinstance(action, HealNode):
+        return (f"node:{action.node}",)
+    if isinstance(action, OfApiServer):
+        return (action.server,)
+    process = getattr(action, "process", "")
+    if isinstance(action, Restart) and process.startswith(KUBELET):
+        return process, f"node:{process.removeprefix(KUBELET)}"
+    return (process,)
+
+
+class Player:
+    """Plays commands on one ``run``.
+
+    - ``script``: the commands played so far.
+    - ``sites``: how often each request site was seen during the last command.
+    - ``injected``: each pair of a site and what was done to its request.
+    - ``met``: the disturbances so far, each with the phases of pods and workloads at its time.
+    """
+
+    def __init__(self, run: Run[ControlPlane], cluster: Cluster) -> None:
+        self.run, self.cluster = run, cluster
+        self.script: tuple[str, ...] = ()
+        self.sites: Counter[str] = Counter()
+        self.injected: frozenset[str] = frozenset()
+        self.met: frozenset[Disturbance] = frozenset()
+        self.holds: tuple[str, ...] = ()
+        self._rows = {row.name: row for row in run.layer.rules}
+        self._delayed: frozenset[tuple[str, str]] = frozenset()
+        self._guards = GuardCache(run.layer)
+        self._order = 0
+        self._pending: tuple[Send, str] | None = None
+        self._awaited: tuple[str, int] | None = None
+        self._failing: tuple[Row[ControlPlane], str, set[object]] | None = None
+        self._steps_left = 0
+
+    def fork(self) -> Player:
+        """Return a player that continues from here, leaving this one unchanged."""
+        other = copy(self)
+        other.run = Run.resume(self.run)
+        return other
+
+    def play(self, command: str) -> None:
+        """Play one command, unless an invariant is already violated.
+
+        Raises ``ValueError`` if it is malformed.
+        """
+        if self.run.findings:
+            return
+        self.script, self.sites = (*self.script, command), Counter()
+        name, *words = command.split()
+        pending, self._pending = self._pending, None
+        if pending and not words and self._disturb_request(name, *pending):
+            return
+        if handler := _COMMANDS.get(name):
+            handler(self, *words)
+        elif name in self._rows:
+            self._act(self._rows[name], words)
+        elif name not in ("delay", STOP):
+            raise ValueError(f"unknown scenario command {command!r}")
+
+    # Commands.
+
+    def _settle(self) -> None:
+        self._work(str(MAX_WORK_STEPS))
+
+    def _work(self, steps: str) -> None:
+        self._steps_left = int(steps)
+        order = Order(self._order, containers="together")
+        for action in FairSchedule(self.run.layer, lambda: self.run.world, order).work():
+            if self._is_over:
+                return
+            if isinstance(action, CatchUp):
+                self._give_turn(action)
+            else:
+                self._take(action)
+
+    def _wait(self, rounds: str = "1") -> None:
+        for _ in range(int(rounds)):
+            self._pass(PassTime(10))
+
+    def _jump(self, seconds: str) -> None:
+        self._pass(PassTime(int(seconds)))
+
+    def _timer(self, count: str = "1") -> None:
+        for _ in range(int(count)):
+            self._pass(PassUntilDue())
+
+    def _hold(self, pattern: str) -> None:
+        self._note("hold", pattern)
+        self.holds = (*self.holds, pattern)
+
+    def _release(self, pattern: str = "") -> None:
+        self.holds = tuple(each for each in self.holds if pattern and each != pattern)
+        if not pattern:
+            self._delayed = frozenset()
+
+    def _at(self, site: str, nth: str = "1") -> None:
+        self._awaited = site, int(nth)
+        self._settle()
+        for _ in range(MAX_AT_ROUNDS):
+            if self._pending is None:
+                self._wait()
+        self._awaited = None
+
+    def _fail_once(self, fault: str, site: str = "*") -> None:
+        self._failing = self._rows[fault], site, set()
+        self._settle()
+        self._failing = None
+
+    def _edit(self, number: str) -> None:
+        if edit := self.cluster.edits.get(int(number)):
+            self._perform_edit("edit", int(number), addressed(edit.make, self.run.world))
+
+    def _revert(self, number: str) -> None:
+        if edit := self.cluster.edits.get(int(number)):
+            self._perform_edit("revert", int(number), addressed(edit.revert, self.run.world))
+
+    def _perform_edit(self, name: str, number: int, actions: Iterable[Action]) -> None:
+        plane = self.run.world
+        self._perform(actions)
+        if self.run.world is not plane:
+            self.met |= disturbances(plane, name, edit_detail(self.cluster.recipe, number))
+
+    def _note(self, name: str, detail: str) -> None:
+        self.met |= disturbances(self.run.world, name, detail)
+
+    def _perform(self, actions: Iterable[Action]) -> None:
+        """Take actions. A user's requests are complete before anything else happens."""
+        for action in actions:
+            self._force(action)
+            self._steps_left = MAX_WORK_STEPS
+            while self._try(Send(KUBECTL)):
+                pass
+
+    def _send_requests(self) -> None:
+        for action in configured_requests(self.run.world):
+            store = self.run.world.store
+            self._force(action)
+            if self.run.world.store is not store:
+                self._settle()
+
+    def _set_order(self, number: str) -> None:
+        self._order = int(number)
+
+    def _walk(self, seed: str, steps: str) -> None:
+        random, run = Random(int(seed)), self.run
+        sampler = ActionSampler(run.layer, draw_swarm_weights(run.layer, random, run.world))
+        run_episode(run, sampler, random, int(steps), slow=random.choice((0.0, 0.3)))
+
+    def _act(self, row: Row[ControlPlane], words: list[str]) -> None:
+        nth = int(words.pop()[1:]) if words and words[-1].startswith("@") else 0
+        plane = self.run.world
+        actions = [
+            each
+            for each in (row.possible(plane) if row.allowed(plane) else ())
+            if (not words or _has_words(each, words)) and row.why_not(plane, each) is None
+        ]
+        if actions:
+            action = actions[nth % len(actions)]
+            self._note(row.name, action_detail(plane, action))
+            self._perform((action,))
+            if isinstance(action, CrashNode | CutNode):
+                self.holds = (*self.holds, f"node:{action.node}")
+
+    def _disturb_request(self, name: str, send: Send, site: str) -> bool:
+        """Apply a command to the request that ``at`` stopped at, and return whether it applies."""
+        row, plane = self._rows.get(name), self.run.world
+        program = self._program_of(send)
+        if name == "crash":
+            self._force(Crash(send.process))
+        elif row and issubclass(row.action, OfProgram):
+            self._force(row.action(send.process, send.key))
+        elif name != "delay":
+            return False
+        if name == "send":
+            self._pending = send, f"{site}:sent"  # for `crash`
+        if name in _DELAYING:
+            self._delayed |= {program}
+        if name == "delay" or self.run.world is not plane:
+            self.injected |= {f"{site}:{name}"}
+            self.met |= disturbances(plane, name, site)
+        return True
+
+    # Holds.
+
+    @property
+    def _is_over(self) -> bool:
+        return self._steps_left <= 0 or bool(self.run.findings)
+
+    def _pass(self, action: Action) -> None:
+        self._force(action)
+        self._settle()
+
+    def _give_turn(self, action: CatchUp) -> None:
+        """Let a process catch up, step by step if something of it is held."""
+        run = self.run
+        row: Any = self._rows["catch_up"]
+        if self._is_held(action):
+            return
+        length, before = len(run.actions), (run.world, run.readings)
+        steps, world = row.steps(run.world, action), None
+        while True:
+            try:
+                with running_step(action):
+                    small = steps.send(world)
+            except StopIteration:
+                run.fold(length, action)
+                return
+            except STEP_ERRORS:
+                run.roll_back(*before, length)
+                run.take(row, action)  # reports the error as a finding
+                return
+            if self._is_over or not self._take(small):
+                break
+            world = run.world
+        self._work_around_holds(action.process)
+
+    def _work_around_holds(self, name: ProcessName) -> None:
+        for informer in self.run.world.streams:
+            while informer.startswith(f"{name}/") and self._try(Receive(informer)):
+                pass
+        self._try(Campaign(name))
+        for _ in range(CATCH_UP_MOST):
+            for program in self.run.world.processes[name].running.values():
+                key = program.name
+                while self._try(ReceiveAnswer(name, key)) or self._try(Send(name, key)):
+                    pass
+            if not self._try(Reconcile(name)):
+                return
+
+    def _try(self, action: Action) -> bool:
+        if self._is_over or not self._guards.rule_if_enabled(self.run.world, action):
+            return False
+        return self._take(action)
+
+    def _take(self, action: Action) -> bool:
+        """Take an enabled step of work, unless it is held or ``at`` waits for it."""
+        if self._is_held(action):
+            return False
+        if type(action) is Send and self._stops_at(action):
+            self._steps_left = 0
+            return False
+        self._steps_left -= 1
+        if self._failing and type(action) is Send and self._fails(action, *self._failing):
+            return False
+        row = self.run.layer.rule_of(action)
+        assert row is not None
+        self.run.take(row, action)
+        return True
+
+    def _fails(self, send: Send, fault: Any, site: str, failed: set[object]) -> bool:
+        """Inject the fault, unless the request has already failed. Return whether it happened."""
+        plane, (process, name) = self.run.world, self._program_of(send)
+        programs = plane.processes[send.process].running.values()
+        request = process, next(each.request for each in programs if each.name == name)
+        if request not in failed and fnmatchcase(self._site_of(send), site):
+            failed.add(request)
+            self._force(fault.action(send.process, send.key))
+        return self.run.world is not plane or bool(self.run.findings)
+
+    def _force(self, action: Action) -> None:
+        run = self.run
+        if not run.findings and why_not_enabled(run.layer, run.world, action) is None:
+            run.step(action)
+
+    def _is_held(self, action: Action) -> bool:
+        if self._delayed and isinstance(action, OfProgram):  # noqa: SIM102
+            if self._program_of(action) in self._delayed:
+                return True
+        return bool(self.holds) and _matches_a_hold(action, self.holds)
+
+    def _program_of(self, action: OfProgram) -> tuple[str, str]:
+        """Return the process and the name of the program that an action would affect."""
+        if action.key:
+            return action.process, action.key
+        programs = self.run.world.processes[action.process].running.values()
+        is_answer = isinstance(action, ReceiveAnswer)
+        able = (p for p in programs if (p.answer is not None if is_answer else not p.sent))
+        return action.process, next((each.name for each in able), "")
+
+    def _site_of(self, send: Send) -> str:
+        return site_of(self.run.world, send)
+
+    def _stops_at(self, send: Send) -> bool:
+        site = self._site_of(send)
+        if self._awaited and fnmatchcase(site, self._awaited[0]):
+            pattern, nth = self._awaited
+            self._awaited = pattern, nth - 1
+            if nth <= 1:
+                self._pending = send, site
+                return True
+        if not site.startswith(("kubelet:Update:Lease", KUBECTL)):
+            self.sites[site] += 1
+        return False
+
+
+def _has_words(action: Action, words: list[str]) -> bool:
+    """Return whether each word is a field's value, or is no number and part of a text field."""
+    values = [str(each) for each in attrs.astuple(action, recurse=False)]  # type: ignore[arg-type]
+    return all(
+        word in values or (not word.isdecimal() and any(word in value for value in values))
+        for word in words
+    )
+
+
+_COMMANDS: dict[str, Callable[..., None]] = {
+    "settle": lambda player: player._settle(),  # subclasses override it
+    "work": Player._work,
+    "wait": Player._wait,
+    "jump": Player._jump,
+    "timer": Player._timer,
+    "hold": Player._hold,
+    "release": Player._release,
+    "at": Player._at,
+    "fail_once": Player._fail_once,
+    "edit": Player._edit,
+    "revert": Player._revert,
+    "requests": Player._send_requests,
+    "order": Player._set_order,
+    "walk": Player._walk,
+}

@@ -1,0 +1,353 @@
+"""Coverage-guided scenario search.
+
+It plays the given seeds, and then makes new scenarios: on newly generated clusters, or by changing
+the cluster or the script of an earlier one. A scenario that reaches a condition of the model for
+the first time is kept. The budget goes to the subjects and the kept scenarios that still find new
+conditions. New clusters and events aim at uncovered combinations (``combinations.py``).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from itertools import takewhile
+from random import Random
+from typing import Any
+
+from attrs import define, evolve, frozen
+
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import is_user_declared
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.work import Restart
+from wavetank.search.generation.clusters import (
+    Cluster,
+    build_cluster,
+    mutate_cluster,
+    prepared_recipes,
+)
+from wavetank.search.generation.control_plane import IDLE, without_idle
+from wavetank.search.generation.subjects import all_subjects
+from wavetank.search.scenarios.combinations import Covering, Disturbance, combinations_of
+from wavetank.search.scenarios.ending import end_run
+from wavetank.search.scenarios.phases import phases_in
+from wavetank.search.scenarios.phrases import PhraseWriter
+from wavetank.search.scenarios.player import STOP, Player
+from wavetank.search.scenarios.seed_corpus import Scenario
+from wavetank.search.scenarios.two_steps import TwoStep, two_step_branches
+
+FEEDBACK_PACKAGES = tuple(
+    f"wavetank.model.{name}"
+    for name in ("controllers", "scheduler", "kubelet", "machines", "client", "apiserver")
+)
+"""The packages whose conditions guide the search."""
+
+FRESH_SHARE = 0.35
+"""Fraction of turns that go to a newly generated cluster."""
+
+PREPARED_SHARE = 0.15
+"""Fraction of those clusters that are a variant or a template instead."""
+
+RUNS_PER_TURN = 4
+"""Number of scenarios that share the work of building a cluster and playing a prefix."""
+
+BRANCHES_PER_TURN = 4
+"""Number of short branches that are added to them."""
+
+MAX_SCRIPT_LENGTH = 28
+MAX_KEPT = 4000
+
+OPENINGS = (("settle",),) * 4 + (("settle", "wait 1"), (), ("work 12",), ("work 30",))
+"""How a script begins. Some disturb the cluster while it is still starting."""
+
+YIELD_MEMORY = 0.9
+"""Decay per turn of a subject's record of finding new conditions."""
+
+
+@frozen
+class Outcome:
+    """A played ``scenario``, its ``run``, the ``features`` that it reached and the ``new`` ones.
+
+    ``met`` has its disturbances.
+    """
+
+    scenario: Scenario
+    run: Run[ControlPlane]
+    features: frozenset[Hashable]
+    new: frozenset[Hashable]
+    met: frozenset[Disturbance] = frozenset()
+
+
+@define
+class _Kept:
+    scenario: Scenario
+    energy: float
+
+
+@frozen
+class _Position:
+    """A player between two commands, and the conditions reached on the way there."""
+
+    player: Player
+    features: frozenset[Hashable]
+
+
+class ScenarioSearch:
+    """Plays scenarios under one checker.
+
+    - ``take_conditions``: returns the conditions of the model reached since its last call.
+    - ``adapt``: applies the user's settings to a configuration, or returns None to skip it.
+    - ``subjects``: the subjects to generate; empty for all, and for variants and templates too.
+    - ``covering``: the combinations that earlier scenarios have covered; it is added to.
+    - ``is_reached``: whether a coverage target has been reached, so that no run needs to seek it.
+    - ``has_own_checks``: the caller also judges the runs, with checks that a user wrote.
+    """
+
+    def __init__(
+        self,
+        checker: Checker[ControlPlane],
+        random: Random,
+        take_conditions: Callable[[], Iterable[Hashable]] = tuple,
+        adapt: Callable[[Any], Any] = lambda config: config,
+        subjects: Sequence[str] = (),
+        covering: Covering | None = None,
+        is_reached: Callable[[Any], object] = lambda target: False,
+        has_own_checks: bool = False,
+    ) -> None:
+        self.covering = covering or Covering()
+        self.seen: set[Hashable] = set()
+        self.rejected: Counter[str] = Counter()
+        self._checker, self._random, self._adapt = checker, random, adapt
+        self._take_conditions, self._is_reached = take_conditions, is_reached
+        self._yields = dict.fromkeys(subjects or all_subjects(), 1.0)
+        self._has_prepared = not subjects
+        self._is_custom = has_own_checks or any(map(is_user_declared, checker.invariants))
+        self._kept: list[_Kept] = []
+        self._tried: Counter[str] = Counter()
+        self._trunk: Scenario | None = None
+        self._along_trunk: list[_Position] = []
+
+    def play(self, scenario: Scenario) -> Outcome | None:
+        """Play a scenario to the end of its recovery. Return None if its cluster is rejected.
+
+        A branch starts from the stored states of its trunk, if that was played last.
+        """
+        trunk = scenario.trunk
+        if trunk is not None and trunk is self._trunk:
+            pairs = zip(trunk.script, scenario.script, strict=False)
+            at = len(list(takewhile(lambda pair: pair[0] == pair[1], pairs)))
+            return self.play_branch(at, scenario.script[at:])
+        start = self._start(build_cluster(scenario.recipe))
+        if start is None:
+            return None
+        self._trunk, self._along_trunk = scenario, self._positions(start, scenario.script)
+        return self._finish(self._along_trunk[-1])
+
+    def new_branch(self, *commands: str) -> tuple[int, Outcome]:
+        """Branch from the last played scenario, with these commands or random ones.
+
+        Return the number of commands before the branch, and its outcome.
+        """
+        return self._new_branch(self._along_trunk, commands)
+
+    def two_steps(self) -> list[TwoStep]:
+        """Return the two-step branches of the last played scenario."""
+        return list(two_step_branches([each.player for each in self._along_trunk]))
+
+    def play_branch(self, at: int, commands: Sequence[str]) -> Outcome:
+        """Play commands after the first ``at`` of the last played scenario."""
+        return self._branch(self._along_trunk[at], commands)
+
+    def offer(self, scenarios: Iterable[Scenario]) -> None:
+        """Keep scenarios for mutation without playing them."""
+        self._kept += (_Kept(each, 1.0) for each in scenarios if "session" not in each.recipe)
+
+    def explore(self) -> Iterator[Outcome]:
+        """Yield new scenarios forever, unless ``adapt`` skips cluster after cluster."""
+        misses = 0
+        while misses < len(self._yields) * 10:
+            is_fresh = not self._kept or self._random.random() < FRESH_SHARE
+            misses += 1
+            for outcome in self._fresh_turn() if is_fresh else self._mutation_turn():
+                misses = 0
+                yield outcome
+
+    def _start(self, cluster: Cluster) -> _Position | None:
+        self._take_conditions()
+        config = self._adapt(cluster.config)
+        is_forged = cluster.config.requests or cluster.config.running
+        if config is None or (is_forged and not self._is_stock(cluster, config)):
+            return None
+        if IDLE in cluster.recipe and not self._is_stock(cluster, config):
+            return self._start(build_cluster(without_idle(cluster.recipe)))
+        try:
+            run = Run(self._checker.layer, config, self._checker)
+        except ValueError as error:  # the API server rejects one of the objects
+            self.rejected[str(error)] += 1
+            return None
+        run.skip_targets(self._is_reached)
+        for name in run.world.names if config.running else ():
+            if not run.findings and not run.world.processes[name].up:
+                run.step(Restart(name))
+        return _Position(Player(run, evolve(cluster, config=run.config)), self._features())
+
+    def _is_stock(self, cluster: Cluster, config: Any) -> bool:
+        """Return False under a user's settings or checks, which may assume an ordinary cluster."""
+        return not self._is_custom and bool(config == cluster.config)
+
+    def _features(self) -> frozenset[Hashable]:
+        return frozenset(self._take_conditions())
+
+    def _positions(self, start: _Position, script: Sequence[str]) -> list[_Position]:
+        """Play a script, and return the position before each command and after the last."""
+        positions = [start]
+        for command in script:
+            player = positions[-1].player.fork()
+            player.play(command)
+            positions.append(_Position(player, positions[-1].features | self._features()))
+        return positions
+
+    def _branch(
+        self,
+        position: _Position,
+        rest: Sequence[str] = (),
+        grow: Callable[[PhraseWriter], None] | None = None,
+    ) -> Outcome:
+        return self._finish(position, rest, grow, len(position.player.run.actions), is_branch=True)
+
+    def _new_branch(
+        self, positions: list[_Position], commands: Sequence[str] = ()
+    ) -> tuple[int, Outcome]:
+        """Disturb a state along a script, preferably an idle one in rarely disturbed phases."""
+        random, draw = self._random, self._random.random()
+        busy = [at for at, after in enumerate(positions[1:]) if after.player.sites]
+        if draw < 0.15 and busy and not commands:
+            at = max(random.choices(busy, k=2))
+            sites = positions[at + 1].player.sites
+            return at, self._branch(positions[at], (), lambda writer: writer.disturb_request(sites))
+        subject = positions[0].player.cluster.recipe.get("subject")
+        phases = {
+            at: [f"{subject}:{each}" for each in phases_in(positions[at].player.run.world)]
+            for at in [each + 1 for each in busy] or [len(positions) - 1]
+        }
+        weights = [1 / (3 + min(self._tried[e] for e in each)) for each in phases.values()]
+        (at,) = random.choices(list(phases), weights)
+        self._tried.update(phases[at])
+        if commands:
+            return at, self._branch(positions[at], commands)
+
+        def events(writer: PhraseWriter) -> None:
+            for _ in range(random.choice((1, 1, 2))):
+                writer.play_event()
+
+        return at, self._branch(positions[at], (), self._phrases(1) if draw < 0.35 else events)
+
+    def _finish(
+        self,
+        position: _Position,
+        rest: Sequence[str] = (),
+        grow: Callable[[PhraseWriter], None] | None = None,
+        inherited: int = 0,
+        is_branch: bool = False,
+    ) -> Outcome:
+        """From a position, play new phrases and then ``rest``, and end the run."""
+        player = position.player.fork()
+        if grow is not None:
+            grow(PhraseWriter(player, self._random, self._tried, self.covering))
+        for command in rest:
+            player.play(command)
+        run, script = player.run, player.script
+        if script[-1:] != (STOP,):
+            player.play("release")
+            player.play("settle")
+            if not run.findings:
+                end_run(run, is_branch)
+        run.inherit(inherited)
+        features = position.features | self._features() | player.injected
+        scenario = Scenario(player.cluster.recipe, script, len(run.actions))
+        self.covering.covered.update(combinations_of(scenario.recipe, player.met))
+        new = features - self.seen
+        if new:
+            self.seen |= new
+            self._keep(_Kept(scenario, min(len(new), 9) ** 0.5))
+        return Outcome(scenario, run, features, new, player.met)
+
+    def _keep(self, entry: _Kept) -> None:
+        self._kept.append(entry)
+        if len(self._kept) > MAX_KEPT:
+            self._kept.remove(min(self._kept, key=lambda each: each.energy))
+
+    def _phrases(self, *counts: int) -> Callable[[PhraseWriter], None]:
+        def grow(writer: PhraseWriter) -> None:
+            for _ in range(self._random.choice(counts)):
+                writer.play_phrase()
+
+        return grow
+
+    def _fresh_turn(self) -> Iterator[Outcome]:
+        random, subject = self._random, ""
+        if self._has_prepared and random.random() < PREPARED_SHARE:
+            cluster = build_cluster(random.choice(prepared_recipes(random)))
+        else:
+            weights = [0.15 + each for each in self._yields.values()]
+            (subject,) = random.choices(list(self._yields), weights)
+            cluster = build_cluster({"subject": subject}, self.covering.source(subject, random))
+        start = self._start(cluster)
+        if start is None:
+            return
+        order = (f"order {random.randint(1, 9)}",) if random.random() < 0.3 else ()
+        opened = self._positions(start, (*order, *random.choice(OPENINGS)))[-1]
+        inherited = found = 0
+        for _ in range(RUNS_PER_TURN // 2):
+            outcome = self._finish(opened, (), self._phrases(1, 2, 3, 4), inherited)
+            inherited, found = len(opened.player.run.actions), found or bool(outcome.new)
+            yield outcome
+        if subject:
+            self._yields[subject] += (1 - YIELD_MEMORY) * (found - self._yields[subject])
+
+    def _mutation_turn(self) -> Iterator[Outcome]:
+        random = self._random
+        (parent,) = random.choices(self._kept, [each.energy for each in self._kept])
+        parent.energy /= 2
+        script, cluster = parent.scenario.script, build_cluster(parent.scenario.recipe)
+        changes_cluster = random.random() < 0.5
+        start = self._start(mutate_cluster(cluster, random) if changes_cluster else cluster)
+        if start is None:
+            return
+        positions = self._positions(start, script)
+        inherited = 0
+        if changes_cluster or positions[-1].player.run.findings:
+            yield self._finish(positions[-1])
+            inherited = len(positions[-1].player.run.actions)
+        for _ in range(RUNS_PER_TURN - 2 * changes_cluster):
+            outcome = self._mutate_script(positions, script, inherited)
+            inherited = len(positions[-1].player.run.actions)
+            parent.energy += 0.25 * bool(outcome.new)
+            yield outcome
+        for _ in range(BRANCHES_PER_TURN):
+            yield self._new_branch(positions)[1]
+        if two_steps := list(two_step_branches([each.player for each in positions])):
+            _, at, commands = random.choice(two_steps)
+            yield self._branch(positions[at], commands)
+
+    def _mutate_script(
+        self, positions: list[_Position], script: tuple[str, ...], counted: int
+    ) -> Outcome:
+        """Play one change of a script. ``counted`` actions of the original are already reported."""
+        random, draw = self._random, self._random.random()
+        busy = [at for at in range(len(script)) if positions[at + 1].player.sites]
+        at = random.randint(0, len(script))
+        rest, grow = script[at:], self._phrases(1, 1, 2)
+        if len(script) > MAX_SCRIPT_LENGTH:
+            rest = script[at + len(script) // 3 :]
+        elif draw < 0.35 and busy:
+            at = max(random.choices(busy, k=2))
+            sites = positions[at + 1].player.sites
+            rest, grow = script[at:], lambda writer: writer.disturb_request(sites)
+        elif draw < 0.65:
+            at, rest = len(script), ()
+        elif draw < 0.75:
+            rest = script[at + random.randint(1, 3) :]
+        inherited = min(counted, len(positions[at].player.run.actions))
+        return self._finish(positions[at], rest, grow, inherited)

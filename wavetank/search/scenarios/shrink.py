@@ -1,0 +1,93 @@
+"""Scenario shrinker: simplifies a failing scenario's cluster and script.
+
+It runs before the shrinker of actions. That one cannot simplify a cluster much, because actions
+name pods and nodes that a simpler cluster does not have; a script adapts.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from random import Random
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.search.generation.choices import Recipe
+from wavetank.search.generation.snapshots import snapshot_cases
+from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario
+
+_REQUIRED = ("subject", "variant", "template", "seed", "manifests")
+"""The entries of a recipe that say which family of clusters it belongs to."""
+
+
+def shrink_scenario(
+    failed: Outcome,
+    adapt: Callable[[Any], Any] = lambda config: config,
+    enough: Callable[[], bool] = lambda: False,
+) -> Run[ControlPlane]:
+    """Return the run of :func:`simplest_outcome`."""
+    return simplest_outcome(failed, adapt, enough).run
+
+
+def simplest_outcome(
+    failed: Outcome, adapt: Callable[[Any], Any], enough: Callable[[], bool]
+) -> Outcome:
+    """Return the outcome of a scenario from which no command or choice can be removed.
+
+    The same invariant is violated with the same verdict. ``enough`` ends the attempts early.
+    """
+    best, invariant = failed, failed.run.findings[0].invariant
+    search = ScenarioSearch(Checker.of(failed.run.layer, (invariant,)), Random(0), adapt=adapt)
+    tried: set[str] = set()
+    while True:
+        for candidate, change in simpler_scenarios(best.scenario):
+            if enough():
+                return best
+            if change not in tried:
+                tried.add(change)
+                outcome = search.play(candidate)
+                if outcome is not None and _failure(outcome.run) == _failure(failed.run):
+                    best = outcome
+                    break
+        else:
+            return best
+
+
+def _failure(run: Run[ControlPlane]) -> tuple[str, str] | None:
+    verdict = "" if run.calm is None else run.calm.verdict
+    return (run.findings[0].invariant.name, verdict) if run.findings else None
+
+
+def simpler_scenarios(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
+    """Yield each scenario with one command or choice less, and a name for that change."""
+    if scenario.is_snapshot:  # it suits no other script
+        yield from _with_fewer_cases(scenario)
+        return
+    script = scenario.script
+    for at in reversed(range(len(script))):
+        yield evolve(scenario, script=script[:at] + script[at + 1 :]), "; ".join(script[: at + 1])
+    for name, recipe in simpler_recipes(scenario.recipe):
+        yield evolve(scenario, recipe=recipe), name
+
+
+def _with_fewer_cases(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
+    """Yield the snapshot without each half of its cases, then each quarter, and so on."""
+    data = json.loads(str(scenario.recipe["manifests"]))
+    cases = data.get("cases") or [*range(len(snapshot_cases(data["snapshot"])))]
+    size = len(cases)
+    while size := size // 2:
+        for at in range(0, len(cases), size):
+            text = json.dumps(data | {"cases": cases[:at] + cases[at + size :]})
+            yield evolve(scenario, recipe={"manifests": text}), str(cases[at : at + size])
+
+
+def simpler_recipes(recipe: Recipe) -> Iterator[tuple[str, Recipe]]:
+    """Yield each choice's name, and the recipe in which it takes its simplest option."""
+    for name in recipe:
+        if name not in _REQUIRED:
+            yield name, {each: value for each, value in recipe.items() if each != name}

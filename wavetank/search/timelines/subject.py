@@ -1,0 +1,119 @@
+"""What a timeline is played on: a plain run, or a subclass for a Hypothesis machine."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from wavetank.core.proofs.refinement import is_refinement
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
+from wavetank.invariants.own.tracking import registered_controllers
+from wavetank.model.interface import Action
+from wavetank.search.timelines.disturbances import disturbing_rules
+from wavetank.search.timelines.timeline import RuleChoice
+
+Picks = tuple[int, ...]
+
+
+class Violated(Exception):
+    """Ends the timeline of a plain run, whose ``findings`` say what is violated."""
+
+
+class Unfinished(Exception):
+    """Ends a timeline for which the budget is too small. It does not count as played."""
+
+
+def is_claim(invariant: Invariant) -> bool:
+    """Return whether it is a user's own invariant, and not a coverage target."""
+    is_own = is_user_declared(invariant) and not is_refinement(invariant)
+    return is_own and invariant.kind is not Kind.SOMETIMES
+
+
+def claims_checker(
+    checker: Checker[Any], has_other_claims: bool = False, *, checks_the_model: bool
+) -> Checker[Any] | None:
+    """Return a checker of the user's invariants alone, or None if the built-in ones are the test.
+
+    They are if the user claims nothing, or has changed the model with a bug or a controller.
+    """
+    has_claims = has_other_claims or any(map(is_claim, checker.invariants))
+    if checks_the_model or registered_controllers() or not has_claims:
+        return None
+    return Checker.of(checker.layer, filter(is_user_declared, checker.invariants))
+
+
+class Subject:
+    """A new run from ``start``, for one timeline. ``known`` has the steps of earlier ones.
+
+    ``claims`` checks only the user's invariants. If given, it replaces the run's checker for the
+    many timelines after the single disturbances, which makes them twice as fast. The timeline
+    ends unfinished once ``is_too_long`` says so of its number of steps.
+    """
+
+    is_abandoned = False
+    """Whether the last call rejected its arguments, or was a rule without any effect."""
+
+    def __init__(
+        self,
+        start: Run[Any],
+        known: StepCache,
+        claims: Checker[Any] | None = None,
+        is_too_long: Callable[[int], bool] = lambda steps: False,
+    ) -> None:
+        self._run, self._known, self._claims = Run.resume(start), known, claims
+        self._is_too_long = is_too_long
+        self.rules = disturbing_rules(start)
+        self.schedule = FairSchedule(start.layer, lambda: self._run.world)
+
+    @property
+    def run(self) -> Run[Any]:
+        """The run so far."""
+        return self._run
+
+    def take(self, action: Action) -> None:
+        """Take an enabled action. Raises an exception if it violates an invariant."""
+        run, before = self._run, self._run.world
+        if self._is_too_long(len(run.actions)):
+            raise Unfinished
+        row = run.layer.rule_of(action)
+        assert row is not None
+        self._known.take(run, row, action)
+        if run.findings:
+            raise Violated
+        self.schedule.note(before, action, run.world)
+
+    def begin(self, picks: Picks) -> Sequence[Picks]:
+        """Check the initial state, and call the initializers.
+
+        Return further picks to try. If these are not possible, it sets ``is_abandoned``.
+        """
+        if self._run.findings:
+            raise Violated
+        return ()
+
+    def rule_choices(self) -> Sequence[RuleChoice]:
+        """Return a first call of each own rule that can be called now."""
+        return ()
+
+    def call(self, choice: RuleChoice) -> Sequence[RuleChoice] | None:
+        """Call an own rule. Return further calls to try, or None if this one is not possible."""
+        return None
+
+    def check_only_claims(self) -> None:
+        """Stop checking the built-in invariants, if the user has invariants to check."""
+        if self._claims is not None:
+            self.run.narrow(self._claims)
+
+    def waits_until(self) -> int:
+        """Return the time until which the run must go on to decide its deadlines; 0 for none."""
+        return self.run.checker.last_deadline(self.run.readings)
+
+    def finish(self, is_single: bool) -> None:
+        """Run the recovery phase, if there is at most one disturbance or a claim about liveness."""
+        liveness = (each for each in self._run.checker.invariants if each.kind is Kind.EVENTUALLY)
+        if (is_single or any(map(is_claim, liveness))) and self._run.settle():
+            raise Violated

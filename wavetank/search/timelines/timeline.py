@@ -1,0 +1,87 @@
+"""A timeline as a value: which disturbances happen, and where in the fair schedule."""
+
+from __future__ import annotations
+
+import json
+from typing import Any, TypeAlias
+
+from attrs import asdict, evolve, frozen
+
+from wavetank.core.runs.fair_schedule import Order
+from wavetank.model.interface import Action, Model
+from wavetank.search.walks.corpus import decode_actions, encode_actions
+
+
+@frozen
+class RuleChoice:
+    """A call of a machine's own ``rule``.
+
+    ``picks`` has an index into the examples of each argument and draw; missing ones are 0.
+    """
+
+    rule: str
+    picks: tuple[int, ...] = ()
+
+
+@frozen
+class Heal:
+    """The early end of all faults that are in place."""
+
+
+Disturbance: TypeAlias = Action | RuleChoice | Heal
+
+
+@frozen
+class Point:
+    """A place in the fair schedule, ``after`` that many steps since the previous disturbance.
+
+    - ``is_early``: the next step passes time. The place is one second before its end.
+    - ``small_steps``: the next step is a process's turn. The place is that far into it, just before
+      one of its requests.
+    """
+
+    after: int = 0
+    is_early: bool = False
+    small_steps: int | None = None
+
+
+@frozen
+class Timeline:
+    """The ``disturbances`` of one run, each with its place.
+
+    - ``opening``: the picks for the arguments of a machine's ``@initialize`` rules.
+    - ``order``: the order of the fair schedule after the last disturbance.
+    """
+
+    opening: tuple[int, ...] = ()
+    disturbances: tuple[tuple[Point, Disturbance], ...] = ()
+    order: Order = Order()
+
+    def then(self, point: Point, disturbance: Disturbance) -> Timeline:
+        """Return the timeline with one more disturbance."""
+        return evolve(self, disturbances=(*self.disturbances, (point, disturbance)))
+
+    def to_json(self, layer: Model[Any]) -> str:
+        """Return the timeline as text."""
+
+        def encode(each: Disturbance) -> dict[str, Any]:
+            return encode_actions(layer, (each,))[0] if isinstance(each, Action) else asdict(each)
+
+        disturbances = [(asdict(point), encode(each)) for point, each in self.disturbances]
+        return json.dumps([self.opening, disturbances, asdict(self.order)])
+
+    @classmethod
+    def from_json(cls, layer: Model[Any], text: str) -> Timeline | None:
+        """Return the timeline of :meth:`to_json`, or None if the model has no such actions."""
+
+        def decode(data: dict[str, Any]) -> Disturbance:
+            if "do" in data:
+                return decode_actions(layer, [data])[0]
+            return RuleChoice(data["rule"], tuple(data["picks"])) if data else Heal()
+
+        try:
+            opening, disturbances, order = json.loads(text)
+            decoded = tuple((Point(**point), decode(each)) for point, each in disturbances)
+            return cls(tuple(opening), decoded, Order(**order))
+        except (ValueError, LookupError, TypeError):
+            return None

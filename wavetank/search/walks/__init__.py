@@ -1,0 +1,1 @@
+"""Random walks: strategies for choosing the next action among the enabled ones."""

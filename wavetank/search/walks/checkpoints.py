@@ -1,0 +1,124 @@
+"""Checkpoints at which a step can be delayed: coverage targets that are found automatically.
+
+A *site* (``place`` in the code) is a point where a race can begin. It is either the first step of a
+lane after a given kind of disturbance, or a step that made a decision: its observation, with the
+numbers removed, identifies a branch in a controller. Every site is tried, however rarely runs reach
+it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from functools import lru_cache
+from random import Random
+from typing import Any, Generic, TypeVar
+
+import attrs
+
+from wavetank.core.runs.run import Run
+from wavetank.model.interface import Action
+from wavetank.model.stored_names import stored_name
+from wavetank.model.values import frozen
+
+W = TypeVar("W")
+
+MAX_SITES = 600
+"""Maximum number of sites with a checkpoint. At the limit, the lower-weight half is evicted."""
+
+REPLACE_PROBABILITY = 0.3
+"""Probability that a checkpoint replaces one of equal depth at the same site."""
+
+_NUMBERS = re.compile(r"[-\d](?:(?<=\d)|(?=\d))[\w*]*")
+"""Matches ``-?\\d[\\w*]*``. A pattern that starts with a character class is searched faster."""
+
+
+@frozen
+class Checkpoint(Generic[W]):
+    """A checkpoint: a ``run`` after its ``disturbances``, about to take ``step``.
+
+    ``held`` lists the delayed lanes, as in :class:`FairWork`.
+    """
+
+    run: Run[W]
+    disturbances: tuple[Action, ...] = ()
+    held: tuple[tuple[Action, Action | None], ...] = ()
+    step: Action | None = None
+
+    @property
+    def depth(self) -> int:
+        """The number of disturbances and delayed lanes that led to this checkpoint."""
+        return len(self.disturbances) + len(self.held)
+
+
+@lru_cache(maxsize=4096)
+def _site_of(label: str) -> str:
+    return _NUMBERS.sub("", label)[:120]
+
+
+def disturbance_key(disturbance: Any) -> str:
+    """Return a disturbance's kind and parameters as a string, without its actor."""
+    return f"{stored_name(type(disturbance))}{attrs.astuple(disturbance, recurse=False)[1:]}"
+
+
+class CheckpointStore(Generic[W]):
+    """One checkpoint per site, preferring recent ones with few disturbances."""
+
+    def __init__(self, random: Random) -> None:
+        self._random = random
+        self._kept: dict[str, Checkpoint[W]] = {}
+        self._news: set[str] = set()
+        self._turns: dict[str, int] = {}
+        self._weights: dict[str, float] = {}
+
+    def __len__(self) -> int:
+        return len(self._kept)
+
+    def halve(self) -> None:
+        """Evict the half of the checkpoints that have the lowest weight."""
+        for each in sorted(self._kept, key=self._weights.__getitem__)[: len(self._kept) // 2]:
+            del self._kept[each], self._weights[each]
+
+    def places_for(self, said: Iterable[str], depth: int) -> Iterator[str]:
+        """Yield the sites for the labels ``said`` where a checkpoint of this depth should be
+        stored.
+        """
+        for label in said:
+            place = _site_of(label)
+            known = self._kept.get(place)
+            extra_depth = -1 if known is None else depth - known.depth
+            if extra_depth < 0 or self._random.random() < REPLACE_PROBABILITY ** (
+                1 + 2 * extra_depth
+            ):
+                yield place
+
+    def keep(self, place: str, moment: Checkpoint[W]) -> None:
+        """Store ``moment`` as the checkpoint for its site."""
+        if len(self._kept) >= MAX_SITES:
+            self.halve()
+        self._kept[place] = moment
+        self._news.add(place)
+        self._weigh(place)
+
+    def news(self) -> list[tuple[str, Checkpoint[W]]]:
+        """Return the sites that received a checkpoint since the last call, with the checkpoints."""
+        news, self._news = self._news, set()
+        return [each for each in self._kept.items() if each[0] in news]
+
+    def draw(self) -> Checkpoint[W]:
+        """Draw a checkpoint, favouring shallow and rarely drawn ones. The store must not be
+        empty.
+        """
+        (place,) = self._random.choices(list(self._weights), list(self._weights.values()))
+        self._turns[place] = self._turns.get(place, 0) + 1
+        self._weigh(place)
+        return self._kept[place]
+
+    def some(self, count: int) -> list[Checkpoint[W]]:
+        """Sample ``count`` checkpoints, favouring shallow ones, without counting them as drawn."""
+        kept = list(self._kept.values())
+        return self._random.choices(kept, [1 / max(1, each.depth) ** 2 for each in kept], k=count)
+
+    def _weigh(self, place: str) -> None:
+        cost = (1 + self._turns.get(place, 0)) * max(0.5, self._kept[place].depth)
+        self._weights[place] = 1 / (cost * cost)

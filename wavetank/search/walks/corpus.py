@@ -1,0 +1,110 @@
+"""The corpus: action sequences that reach rare coverage targets or violations, kept across hunts.
+
+A corpus is JSON data, so it goes to workers and files unchanged. It only guides the search: each
+sequence is run again with all invariants, and actions that are no longer possible are skipped.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, TypeAlias
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.format_versions import UNVERSIONED, check_format_version
+from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.traces.trace_file import replace_file
+from wavetank.invariants.renamed import present_name, released_name
+from wavetank.model.digest import digest
+from wavetank.model.interface import Action, Model
+
+EncodedActions: TypeAlias = list[dict[str, Any]]
+"""A sequence of actions, in the format of a trace file."""
+
+Corpus: TypeAlias = dict[str, dict[str, list[EncodedActions]]]
+"""Action sequences by model and configuration, then by coverage target or violated invariant."""
+
+FORMAT = "wavetank corpus"
+CORPUS_VERSION = 1
+
+SEQUENCES_PER_TARGET = 2
+"""The number of sequences kept for each target: the shortest and the latest."""
+
+
+def corpus_key(layer: Model[Any], config: Any) -> str:
+    """Return the corpus key of a configuration, which is also the stem of its file name."""
+    return f"{layer.name}-{digest(config)}"
+
+
+def encode_actions(layer: Model[Any], actions: Sequence[Action]) -> EncodedActions:
+    """Return the actions as JSON data."""
+    return [{"do": layer.name_of(action), **to_json_data(action)} for action in actions]
+
+
+def sequences_for(corpus: Corpus, layer: Model[Any], config: Any) -> Iterator[list[Action]]:
+    """Yield the sequences of a configuration, the most recently reached target first."""
+    shelf = corpus.get(corpus_key(layer, config), {}) if corpus else {}
+    for way in [way for ways in reversed(shelf.values()) for way in ways]:
+        yield decode_actions(layer, way)
+
+
+def decode_actions(layer: Model[Any], way: EncodedActions) -> list[Action]:
+    """Decode a sequence, skipping unknown actions, such as those of an extension that is not
+    loaded.
+    """
+    kinds = {row.name: row.action for row in layer.rules}
+    actions = []
+    for item in way:
+        with suppress(BadInput, KeyError):
+            fields = {name: value for name, value in item.items() if name != "do"}
+            actions.append(from_json_data(kinds[str(item["do"])], fields, "corpus", "$"))
+    return actions
+
+
+def merge_corpora(older: Corpus, newer: Corpus) -> Corpus:
+    """Return the union of two corpora, without changing either."""
+    whole = dict(older)
+    for name, shelf in newer.items():
+        both = whole[name] = dict(older.get(name, {}))
+        for goal, ways in shelf.items():
+            known = [*both.get(goal, ()), *ways]
+            shortest = min(known, key=len)
+            both[goal] = [
+                shortest,
+                *[way for way in known if way != shortest][1 - SEQUENCES_PER_TARGET :],
+            ]
+    return whole
+
+
+def read_corpus(folder: Path, layer: str) -> Corpus:
+    """Read a model's corpus from ``folder``, which need not exist. Raises ``BadInput``."""
+    return {path.stem: _read_corpus_file(path) for path in sorted(folder.glob(f"{layer}-*.corpus"))}
+
+
+def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
+    try:
+        data = json.loads(path.read_bytes())
+        check_format_version(data.get("version", UNVERSIONED), CORPUS_VERSION, str(path))
+        shelf: dict[str, list[EncodedActions]] = data["ways"]
+        items = (item for ways in shelf.values() for way in ways for item in way)
+        if data["format"] == FORMAT and all(isinstance(item, dict) for item in items):
+            return {present_name(goal): ways for goal, ways in shelf.items()}
+    except OSError as error:
+        raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
+    except (ValueError, LookupError, TypeError, AttributeError):
+        pass
+    raise BadInput(f"{path}: not a file of a corpus; without it a hunt makes a new one")
+
+
+def write_corpus(folder: Path, corpus: Corpus) -> None:
+    """Merge a corpus into the files of ``folder``, each atomically. Raises ``BadInput``."""
+    for name, shelf in corpus.items():
+        path = folder / f"{name}.corpus"
+        both = merge_corpora(
+            {name: _read_corpus_file(path)} if path.exists() else {}, {name: shelf}
+        )
+        ways = {released_name(goal): each for goal, each in both[name].items()}
+        data = {"format": FORMAT, "version": CORPUS_VERSION, "ways": ways}
+        replace_file(path, json.dumps(data) + "\n")

@@ -1,0 +1,360 @@
+"""Delay-bounded scheduler: runs the system fairly while a few steps are delayed.
+
+Most races need only one delayed step (the next event of one watch, one controller's request, one
+restart) while everything else converges: Burckhardt et al., "A randomized scheduler with
+probabilistic guarantees of finding bugs", ASPLOS 2010; Emmi et al., "Delay-bounded scheduling",
+POPL 2011.
+
+*Work* is the system's own activity, and a *disturbance* is any other action: a user operation, a
+fault or the passing of time. Work and clock actions are inferred from the model's recovery, so
+they need no declaration. A *lane* is a stream of steps that is delayed as a unit, such as one
+watch.
+
+Unlike ``FairSchedule``, it orders small steps at random, and also runs Raft and users' models.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import lru_cache
+from random import Random
+from typing import Any, Generic, TypeAlias, TypeVar
+
+import attrs
+
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_failures import STEP_ERRORS, begin_step, end_step
+from wavetank.invariants.checker import CheckerState
+from wavetank.model.interface import Action, Row, Rule, Schedule
+from wavetank.search.walks.checkpoints import Checkpoint, disturbance_key
+from wavetank.search.walks.pool import RunPool
+from wavetank.search.walks.random_walk import MAX_RARE_WEIGHT
+
+W = TypeVar("W")
+
+MAX_WORK_STEPS = 400
+"""Number of small steps after which a run stops waiting for convergence."""
+
+MAX_BYPASSES = 4
+"""Limit on attempts to bypass a delayed step: a process with a stale cache may retry forever."""
+
+REORDER_PROBABILITY = 0.4
+"""Probability that a run orders its work randomly, and that released steps are reordered."""
+
+REPAIR_DELAY_PROBABILITY = 0.6
+"""Probability that a recovery step (a restart, a link that heals) is delayed."""
+
+ROUNDS_KEPT = 64
+"""Number of distinct calm rounds whose division into work and repairs is cached."""
+
+_Entry: TypeAlias = tuple[int, Action, Row[Any] | None, tuple[Any, ...]]
+"""A number that equal actions share, the action, its rule and its actor."""
+
+_Work: TypeAlias = list[_Entry]
+
+
+@lru_cache(maxsize=4096)
+def lane_of(action: Any) -> Action:
+    """Return the action's lane: the action with its optional fields, such as the key, reset."""
+    kind = type(action)
+    required = (f for f in attrs.fields(kind) if f.default is attrs.NOTHING)
+    lane: Action = kind(**{f.alias: getattr(action, f.name) for f in required})
+    return lane
+
+
+@lru_cache(maxsize=4096)
+def _lane_label(action: Action) -> str:
+    return repr(lane_of(action))
+
+
+_labels: dict[int, tuple[str, Action]] = {}
+"""Lane labels by the identity of an action. Schedules reuse their actions, and hashing is slow."""
+
+
+def _add_label(action: Action) -> tuple[str, Action]:
+    if len(_labels) >= 4096:
+        _labels.clear()
+    entry = _labels[id(action)] = _lane_label(action), action
+    return entry
+
+
+@lru_cache(maxsize=4096)
+def actor_of(action: Any) -> tuple[Any, ...]:
+    """Return the action's actor: a tuple of its first field, empty if it has none."""
+    return attrs.astuple(action, recurse=False)[:1]
+
+
+class ActionRoles(Generic[W]):
+    """A classification of the action kinds in the model of ``start``, extended as runs find more.
+
+    - ``rare``: kinds with a low weight.
+    - ``clocks``: rare kinds that the recovery phase uses and that are enabled from the start.
+    - ``repairs``: the other rare kinds.
+    - ``work``: the recovery phase's kinds, except the clocks.
+    - ``parts``: the kinds of small step that its schedules expand to.
+    - ``workers``: the actors of those schedules.
+    """
+
+    def __init__(self, start: Run[W]) -> None:
+        layer, world = start.layer, start.world
+        calm = {type(action) for action in layer.calm(world)}
+        ready = {type(each) for each in layer.calm(world) if layer.why_not(world, each) is None}
+        self.rare = {row.action for row in layer.rules if 0 < row.weight <= MAX_RARE_WEIGHT}
+        self.clocks, self.repairs = self.rare & ready, self.rare - ready
+        self.work = calm - self.clocks
+        self.workers: set[tuple[Any, ...]] = set()
+        self.parts: dict[type[Action], Row[W]] = {}
+        self._layer = layer
+        self._entries: dict[Action, _Entry] = {}
+        self._rounds: dict[int, tuple[_Work, _Work, tuple[Action, ...]]] = {}
+        self._last: tuple[list[Action], _Work, _Work] = [], [], []
+
+    def work_of_round(self, world: W) -> tuple[_Work, _Work]:
+        """Return the work of one calm round: the distinct common actions, and the repairs."""
+        actions = self._layer.calm(world)
+        known = self._rounds.get(id(actions))  # a model may return the same tuple again
+        if known is None:
+            calm = list(dict(zip(map(id, actions), actions, strict=True)).values())
+            if calm != self._last[0]:  # hashing actions is slow, and the list rarely changes
+                common = dict.fromkeys([each for each in calm if type(each) not in self.rare])
+                repairs = [each for each in calm if type(each) in self.repairs]
+                self._last = calm, self._described(common), self._described(repairs)
+            if len(self._rounds) >= ROUNDS_KEPT:
+                self._rounds.clear()
+            known = self._rounds[id(actions)] = self._last[1], self._last[2], actions
+        return known[0], known[1]
+
+    def _described(self, actions: Iterable[Action]) -> _Work:
+        return [self._entries.get(each) or self._add_entry(each) for each in actions]
+
+    def _add_entry(self, action: Action) -> _Entry:
+        entry = len(self._entries), action, self._layer.rule_of(action), actor_of(action)
+        self._entries[action] = entry
+        return entry
+
+
+class DelayScheduler(Generic[W]):
+    """A scheduler for one ``run`` that resumes from ``moment`` and records coverage in ``pool``.
+
+    - ``holds``: the probability that a lane is delayed when it first has a step.
+    - ``held``: the delayed lanes, each with its one delayed step, or None if all its steps wait.
+    - ``disturbances``: the disturbances since the initial state.
+    - ``last``, ``made``: the last small step, and the number of small steps taken.
+    - ``alone``: if set, the only actor that runs. It receives no events, not even for its own
+      writes.
+    """
+
+    def __init__(
+        self,
+        moment: Checkpoint[W],
+        roles: ActionRoles[W],
+        pool: RunPool[W],
+        random: Random,
+        holds: float = 0.0,
+    ) -> None:
+        self.run, self.holds = Run.resume(moment.run), holds
+        self.held, self.disturbances = dict(moment.held), moment.disturbances
+        self._cause = ""
+        self._lane = ""  # the label of the current step's lane, if it has been computed
+        self.last: Action | None = None
+        self.alone: tuple[Any, ...] | None = None
+        self.made = 0
+        self._roles, self._pool, self._random = roles, pool, random
+        self._met: dict[str, int] = {}
+        self._priorities: dict[int, float] | None = (
+            {} if random.random() < REORDER_PROBABILITY else None
+        )
+        self._until: Callable[[], bool] = bool
+        self._most = 0
+        self._is_over = False
+        self._disabled_in: dict[int, W] = {}  # by action number, the last state that disabled it
+        self._blocked: set[Action] = set()
+
+    def take(self, row: Row[W], action: Action) -> None:
+        """Take one enabled action, ignoring any delays."""
+        run = self.run
+        world, readings = run.world, run.readings
+        self.last = action
+        self.made += 1
+        if not run.take(row, action) and run.readings.unreached is not readings.unreached:
+            self._pool.keep_last(run, world, readings)
+
+    def tick(self) -> None:
+        """Advance the clocks by one round of the recovery phase."""
+        run = self.run
+        for action in run.layer.calm(run.world):
+            row = run.layer.rule_of(action) if type(action) in self._roles.clocks else None
+            if row and not run.findings and row.why_not(run.world, action) is None:
+                self.take(row, action)
+
+    def disturb(self, row: Row[W], action: Action) -> None:
+        """Apply a disturbance, and give every lane a new chance of being delayed."""
+        self.disturbances, self._cause = (*self.disturbances, action), disturbance_key(action)
+        self._met.clear()
+        self.take(row, action)
+
+    def go_on(
+        self, patience: float = 1.0, most: int = MAX_WORK_STEPS, until: Callable[[], bool] = bool
+    ) -> bool:
+        """Run work without advancing time; return whether it converged with nothing delayed.
+
+        Whenever all other work has converged, release one lane with probability ``patience``, or
+        else stop. Also stop on a violation, after ``most`` small steps, or once ``until()`` is true
+        after a step.
+        """
+        most += self.made
+        self._most, self._until = most, until
+        self._is_over = bool(self.run.findings) or self.made == most
+        while True:
+            self._come_to_rest()
+            if self._is_over or not self.held or self._random.random() >= patience:
+                self._until = bool  # ends a reference cycle, which would keep the run in memory
+                return not self._is_over and not self.held
+            self._let_go(self._random.choice(list(self.held)))
+
+    def _let_go(self, lane: Action) -> None:
+        """Release a lane. Its queued steps run in order, or sometimes in random order."""
+        del self.held[lane]
+        if self._random.random() < REORDER_PROBABILITY:
+            self._go_around()
+
+    def moment(self) -> Checkpoint[W]:
+        """Return a checkpoint of the current position."""
+        return Checkpoint(Run.resume(self.run), self.disturbances, tuple(self.held.items()))
+
+    def _come_to_rest(self) -> None:
+        self._blocked, detours = set(), 0
+        while not self._is_over:
+            usual, rare = self._round()
+            made = self.made
+            self._try_all(rare)
+            while self._try_all(usual):
+                pass
+            if self._blocked and detours < MAX_BYPASSES and not self._is_over:
+                detours += self._go_around()
+            if self.made == made:
+                return
+
+    def _round(self) -> tuple[_Work, _Work]:
+        """Return the work of one calm round, with the common actions in this run's order."""
+        usual, repairs = self._roles.work_of_round(self.run.world)
+        if (priorities := self._priorities) is not None:
+            chance = self._random.random
+            usual = sorted(usual, key=lambda it: priorities.setdefault(it[0], chance()))
+        return usual, repairs
+
+    def _try_all(self, work: _Work) -> bool:
+        made, run, alone, disabled_in = self.made, self.run, self.alone, self._disabled_in
+        for number, action, row, actor in work:
+            if self._is_over:
+                break
+            world = run.world
+            if row is None or (alone and actor != alone) or disabled_in.get(number) is world:
+                continue
+            if row.why_not(world, action) is None:
+                self._make(row, action)
+            else:
+                disabled_in[number] = world
+        return self.made > made
+
+    def _go_around(self) -> bool:
+        """Run individually the small steps that a schedule would take after a delayed step."""
+        made = self.made
+        for row in list(self._roles.parts.values()):
+            actions = list(row.enabled(self.run.world))
+            self._random.shuffle(actions)
+            for action in actions:
+                for _ in range(MAX_BYPASSES):
+                    if not self._try(action):
+                        break
+        return self.made > made
+
+    def _try(self, action: Action) -> bool:
+        if self._is_over or (self.alone and actor_of(action) != self.alone):
+            return False
+        row = self.run.layer.rule_of(action)
+        if row is None or row.why_not(self.run.world, action) is not None:
+            return False
+        return self._make(row, action)
+
+    def _make(self, row: Row[W], action: Action) -> bool:
+        """Take an enabled action; return whether it ran to completion."""
+        self._roles.work.add(row.action)
+        if not isinstance(row, Rule):
+            return not (self._blocked and action in self._blocked) and self._make_all(row, action)
+        if self._is_held(row, action):
+            return False
+        run = self.run
+        world, readings = run.world, run.readings
+        self.take(row, action)
+        if run.findings:
+            self._is_over = True
+            return True
+        lane = self._lane or _lane_label(action)
+        if len(run.observed) > 1 or self._met.get(lane) == 1:
+            self._note(action, lane, world, readings)
+        self._is_over = self.made >= self._most or self._until()
+        return True
+
+    def _note(self, step: Action, lane: str, world: W, readings: CheckerState) -> None:
+        """Store a checkpoint from before the step just taken, if its site is worth one."""
+        moments, observed = self._pool.moments, self.run.observed
+        labels = [self._cause + lane] if self._met.get(lane) == 1 else []
+        if len(observed) > 1:
+            labels.append(observed[-1].sentence())
+        for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
+            held = tuple(self.held.items())
+            before = Checkpoint(Run.resume(self.run), self.disturbances, held, step)
+            before.run.roll_back(world, readings)
+            moments.keep(place, before)
+
+    def hold(self, step: Action) -> None:
+        """Delay this step's whole lane, or only the step itself so that others overtake it."""
+        self.held[lane_of(step)] = self._random.choice((None, step))
+
+    def _is_held(self, row: Rule[W], action: Action) -> bool:
+        self._lane = ""
+        if self.alone:
+            return actor_of(action) != self.alone
+        if self.held and (lane := lane_of(action)) in self.held:
+            only = self.held[lane]
+            return only is None or action in (only, lane)
+        label = self._lane = (_labels.get(id(action)) or _add_label(action))[0]
+        met = self._met[label] = self._met.get(label, 0) + 1
+        chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
+        if self._random.random() * met >= chance:
+            return False
+        self.hold(action)
+        return True
+
+    def _make_all(self, row: Schedule[W], action: Action) -> bool:
+        """Run a schedule's small steps. If they complete, record only the compound action."""
+        run = self.run
+        length, before = len(run.actions), (run.world, run.readings)
+        self._roles.workers.add(actor_of(action))
+        steps, world = row.steps(run.world, action), None
+        rule_of, parts = run.layer.rule_of, self._roles.parts
+        while not run.findings:
+            begin_step(action)
+            try:
+                small = steps.send(world)  # type: ignore[arg-type]
+                part = rule_of(small)
+                is_enabled = row.sure or run.layer.why_not(run.world, small) is None
+            except StopIteration:
+                break
+            except STEP_ERRORS:
+                part, is_enabled = None, False
+            finally:
+                end_step()
+            if part is None or not is_enabled:  # the run reports it as a finding
+                run.roll_back(*before, length)
+                self._is_over = bool(run.take(row, action))
+                break
+            if isinstance(part, Rule):
+                parts[part.action] = part
+            if self._is_over or not self._make(part, small):
+                self._blocked.add(action)
+                return False
+            world = run.world
+        run.fold(length, action)
+        return True

@@ -1,0 +1,182 @@
+"""Random walks over several configurations, taking one run from each in turn.
+
+This is swarm testing over configurations. A bug that needs a PodDisruptionBudget is not found
+without one, and a single configuration with every feature rarely reaches the state that any one bug
+needs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from random import Random
+from typing import Any, Generic, TypeVar
+
+from wavetank.core.runs.run import Run
+from wavetank.invariants.checker import Checker
+from wavetank.model.interface import Model
+from wavetank.model.values import frozen
+from wavetank.search.walks.checkpoints import MAX_SITES
+from wavetank.search.walks.corpus import (
+    Corpus,
+    corpus_key,
+    encode_actions,
+    merge_corpora,
+    sequences_for,
+)
+from wavetank.search.walks.paced_walk import PacedWalk
+from wavetank.search.walks.pool import RunPool
+from wavetank.search.walks.random_walk import generate_episodes
+from wavetank.search.walks.request_failures import RequestFailureInjector
+
+W = TypeVar("W")
+
+RUNS_PER_DRAWN_CONFIG = 12
+"""Number of runs in a randomly drawn configuration before the next one is drawn."""
+
+RUNS_BETWEEN_CORPUS_PATHS = 2
+"""Number of random runs between two paths replayed from the corpus."""
+
+
+MAX_PACED_OBJECTS = 100
+"""Maximum number of objects for paced runs. Converging a larger cluster would use up the budget."""
+
+
+@frozen
+class StrategyMix:
+    """The division of a hunt's work between strategies, for one kind of model.
+
+    - ``paced``: actions of the paced walk per action of the plain walk.
+    - ``plain_first``: actions of the plain walk before pacing starts; it finds shallow bugs sooner.
+    - ``calm``: recovery actions per step, besides those of the phases that paced runs trigger.
+    - ``rounds``: fair rounds until the system is operational, for example has a leader.
+    - ``failures``: the faults injected into each kind of request in turn, when a hunt draws random
+      configurations.
+    - ``kept_states``: the limit on the states stored for all configurations together, or None.
+    """
+
+    paced: float = 0.0
+    plain_first: int = 0
+    calm: float = 0.5
+    rounds: int = 0
+    failures: tuple[str, ...] = ()
+    kept_states: int | None = None
+
+
+STRATEGY_MIXES = {
+    "kube": StrategyMix(2, 100, 0.04, failures=("refuse write", "lose answer"), kept_states=5000),
+    "raft": StrategyMix(0.25, 1500, 0.25, rounds=6),
+}
+"""Work division by component; the first one that a model has applies.
+
+In a control plane, one user operation triggers hundreds of steps. Deep Raft bugs need many faults
+in a row, which the plain walk provides.
+"""
+
+
+def strategy_mix_of(layer: Model[Any]) -> StrategyMix:
+    """Return the work division for a model. A user-defined model gets only the plain walk."""
+    names = {component.name for component in layer.components}
+    return next((pace for name, pace in STRATEGY_MIXES.items() if name in names), StrategyMix())
+
+
+def generate_runs(
+    checker: Checker[W], config: Any, random: Random, pool: RunPool[W]
+) -> Iterator[Run[W]]:
+    """Yield plain and paced runs in one configuration forever. They share ``pool``."""
+    layer = checker.layer
+    is_small = len(getattr(config, "objects", ())) <= MAX_PACED_OBJECTS
+    pace = strategy_mix_of(layer) if is_small else StrategyMix()
+    paced: Iterator[Run[W]] | None = None
+    paced_budget = -pace.paced * pace.plain_first
+    for run in generate_episodes(layer, config, checker, random, pool):
+        paced_budget += pace.paced * (len(run.actions) - run.inherited)
+        yield run
+        while paced_budget > 0:
+            paced = paced or iter(PacedWalk(Run(layer, config, checker), pool, random, pace.rounds))
+            paced_run = next(paced)
+            paced_budget -= 1 + len(paced_run.actions) - paced_run.inherited
+            yield paced_run
+
+
+class MultiConfigWalk(Generic[W]):
+    """An endless iterable of runs: round-robin over ``configs``, plus as many in configurations
+    drawn by ``swarm``.
+
+    The paths in ``corpus`` are interleaved with the first runs. ``kept_states`` overrides the
+    model's limit on stored states.
+    """
+
+    def __init__(
+        self,
+        checker: Checker[W],
+        configs: Sequence[Any],
+        random: Random,
+        swarm: Callable[[Random], Any] | None = None,
+        corpus: Corpus | None = None,
+        kept_states: int | None = None,
+    ) -> None:
+        self._checker, self._layer, self._corpus = checker, checker.layer, corpus or {}
+        self._pools: list[tuple[Any, RunPool[W]]] = []
+        self._kept_states = kept_states or strategy_mix_of(self._layer).kept_states
+        alone = len(configs) == 1
+        faults = () if swarm is None else strategy_mix_of(self._layer).failures
+        waiting = MAX_SITES if kept_states is None else min(MAX_SITES, kept_states // 4)
+        self._failures: RequestFailureInjector[W] = RequestFailureInjector(faults, random, waiting)
+        self._walks = [
+            self._walk(config, random if alone else Random(random.getrandbits(32)))
+            for config in configs
+        ]
+        if swarm is not None:
+            self._walks += [self._drawn(swarm, Random(random.getrandbits(32)))] * len(configs)
+
+    def __iter__(self) -> Iterator[Run[W]]:
+        while True:
+            for each in self._walks:
+                yield next(each)
+                yield from self._failures.due()
+            self._limit_memory()
+
+    def _limit_memory(self) -> None:
+        """Halve the largest pools while all together hold too many states."""
+        limit, pools = self._kept_states, [p for _, p in self._pools]
+        for pool in sorted(pools, key=RunPool.size, reverse=True):
+            if limit is None or sum(map(RunPool.size, pools)) <= limit:
+                return
+            pool.halve()
+
+    def learned(self) -> Corpus:
+        """Return a corpus of paths to the coverage targets that were reached."""
+        sections = {
+            corpus_key(self._layer, config): {
+                target.name: [
+                    encode_actions(self._layer, run.actions)
+                    for run in (min(runs, key=lambda run: len(run.actions)), runs[-1])
+                ]
+                for target, runs in pool.runs.items()
+                if runs
+            }
+            for config, pool in self._pools
+            if pool.runs
+        }
+        return merge_corpora({}, sections)
+
+    def _walk(self, config: Any, random: Random) -> Iterator[Run[W]]:
+        pool: RunPool[W] = RunPool(random)
+        self._pools.append((config, pool))
+        runs = self._failures.noting(generate_runs(self._checker, config, random, pool), pool)
+        start = None
+        for path in sequences_for(self._corpus, self._layer, config):
+            start = start or Run(self._layer, config, self._checker)
+            run = pool.follow(Run.resume(start), path)
+            if not run.findings:
+                run.settle()
+            yield run
+            yield from islice(runs, RUNS_BETWEEN_CORPUS_PATHS)
+        yield from runs
+
+    def _drawn(self, swarm: Callable[[Random], Any], random: Random) -> Iterator[Run[W]]:
+        while True:
+            pool: RunPool[W] = RunPool(random)
+            runs = generate_runs(self._checker, swarm(random), random, pool)
+            yield from islice(self._failures.noting(runs, pool), RUNS_PER_DRAWN_CONFIG)

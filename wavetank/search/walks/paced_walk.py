@@ -1,0 +1,296 @@
+"""Paced driver: lets the system do its work and disturbs it at a few points.
+
+A plain random walk uses up its user operations and faults in the first steps, before any pod runs,
+which leaves little but clock ticks for the rest of the run. This driver applies them one at a time,
+in five kinds of run:
+
+- *alone*: a single disturbance.
+- *haste*: user operations in quick succession.
+- *episode*: a mix of user operations, faults and time.
+- *race*: one step of an earlier run is delayed, as in Sun et al., "Automatic reliability testing
+  for cluster management controllers", OSDI 2022.
+- *solo*: all workers but one are delayed.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from itertools import islice
+from random import Random
+from typing import Generic, TypeVar
+
+from wavetank.core.runs.run import Run
+from wavetank.model.interface import Action, Row
+from wavetank.search.walks.checkpoints import Checkpoint, disturbance_key
+from wavetank.search.walks.delay_scheduler import (
+    MAX_WORK_STEPS,
+    ActionRoles,
+    DelayScheduler,
+    actor_of,
+)
+from wavetank.search.walks.pool import RunPool
+
+W = TypeVar("W")
+
+KIND_COUNTS = (1, 1, 2, 3)
+"""Choices for the number of kinds of user operation, and of fault, in one run."""
+
+FAULT_RATIOS = (0, 1, 3)
+CLOCK_RATIOS = (0, 0.3, 1)
+"""Choices per run for the number of faults, and of clock advances, per user operation."""
+
+DISTURBANCE_COUNTS = (3, 5, 8)
+DELAY_PROBABILITIES = (0.0, 0.0, 0.05, 0.2)
+"""Choices per run for the number of disturbances, and the probability of delaying a lane."""
+
+COLD_START_SHARE = 0.25
+FROM_TARGET_SHARE = 0.25
+"""Fractions of episodes that start from the initial state, and from a coverage target. The rest
+start from the converged initial state.
+"""
+
+RACES_PER_EPISODE = 4
+"""Number of checkpoints that are raced per episode."""
+
+SOLOS_PER_RACE = 4
+"""Number of checkpoints that are tried for a solo run, per raced checkpoint."""
+
+LATE_DELAY_PROBABILITY = 0.2
+"""Probability that a lane is delayed only from some steps after its checkpoint."""
+
+BURST_SIZES = (1, 1, 2, 3)
+"""Choices for the number of disturbances of one category while a step is delayed."""
+
+PAUSE_LENGTHS = (0, 4, 12, 32, 64, MAX_WORK_STEPS)
+"""Choices for the maximum number of small steps between two disturbances."""
+
+RELEASE_PROBABILITIES = (0.0, 0.7, 1.0)
+"""Choices per pause for the probability of releasing a lane before the next disturbance."""
+
+ROUND_COUNTS = (1, 1, 1, 2, 2, 7)
+"""Choices for the number of calm rounds by which time advances fairly."""
+
+FAIR_TIME_PROBABILITY = 0.4
+"""Probability that time advances in fair rounds instead of in one jump."""
+
+ONE_REACTION_STEPS = 16
+MOST_REACTIONS_STEPS = 48
+REACTION_STEP_LIMITS = (ONE_REACTION_STEPS, MOST_REACTIONS_STEPS, MOST_REACTIONS_STEPS)
+"""Choices for a short step limit: enough for one component to react, or for most of them."""
+
+SAME_ACTOR_PROBABILITY = 0.5
+"""Probability that a fault targets the actor of the last step, if possible."""
+
+
+class PacedWalk(Generic[W]):
+    """An endless iterable of runs from ``start``, each stopped at its end or its first finding.
+
+    The runs share the coverage targets in ``pool`` with other walks, and get a recovery where it
+    may reveal a violation. ``rounds`` is the number of calm rounds before the initial state counts
+    as converged.
+    """
+
+    def __init__(self, start: Run[W], pool: RunPool[W], random: Random, rounds: int = 0) -> None:
+        self._start, self._pool, self._random = start, pool, random
+        self._roles, self._rounds = ActionRoles(start), rounds
+        self._rows = [row for row in start.layer.rules if row.weight and row.allowed(start.world)]
+        self._clocks = [row for row in self._rows if row.action in self._roles.clocks]
+        self._possible: set[str] = set()
+        self._doubts: Counter[tuple[str, ...]] = Counter()
+
+    def __iter__(self) -> Iterator[Run[W]]:
+        random, pool = self._random, self._pool
+        work = DelayScheduler(Checkpoint(self._start), self._roles, pool, random)
+        self._look_around(work.run)
+        work.go_on(until=lambda: work.made % 5 == 0 and self._look_around(work.run))
+        for _ in range(self._rounds):
+            work.tick()
+            work.go_on(until=lambda: self._look_around(work.run))
+        warm = Run.resume(self._start if work.run.findings else work.run)
+        self._look_around(warm)
+        yield work.run
+        alone = self._each_alone(warm)
+        while True:
+            yield from islice(alone, 1)
+            draw = random.random()
+            if draw < FROM_TARGET_SHARE and pool.runs:
+                run = pool.draw()[0]
+                others = tuple(a for a in run.actions if type(a) not in self._roles.work)
+                yield self._episode(Checkpoint(run, others))
+            else:
+                yield self._episode(
+                    Checkpoint(self._start if draw > 1 - COLD_START_SHARE else warm)
+                )
+            yield self._haste(self._start if random.random() < 0.5 else warm)
+            for _ in range(RACES_PER_EPISODE if pool.moments else 0):
+                yield from self._races(pool.moments.draw())
+                for moment in pool.moments.some(SOLOS_PER_RACE):
+                    if actor_of(moment.step) in self._roles.workers:
+                        yield self._solo(moment)
+
+    def _each_alone(self, warm: Run[W]) -> Iterator[Run[W]]:
+        """Yield one run for each distinct disturbance of the converged state."""
+        rows = (row for row in self._rows if row.action not in self._roles.work)
+        disturbances = [(row, action) for row in rows for action in row.enabled(warm.world)]
+        self._random.shuffle(disturbances)
+        for row, action in {disturbance_key(each[1]): each for each in disturbances}.values():
+            work = DelayScheduler(Checkpoint(warm), self._roles, self._pool, self._random)
+            work.disturb(row, action)
+            self._look_around(work.run)
+            yield self._ended(work, MAX_WORK_STEPS)
+
+    def _haste(self, start: Run[W]) -> Run[W]:
+        """Apply a few user operations in quick succession, mostly of one kind, then converge."""
+        random = self._random
+        work = DelayScheduler(Checkpoint(start), self._roles, self._pool, random)
+        kinds, pause = self._kinds(faults=False), random.choice(PAUSE_LENGTHS[1:])
+        for _ in range(1 + random.choice(BURST_SIZES)):
+            if self._disturb(work, random.choice((kinds, kinds, kinds[::-1]))):
+                work.go_on(most=random.randint(pause // 2, pause))
+        return self._ended(work, MAX_WORK_STEPS)
+
+    def _races(self, moment: Checkpoint[W]) -> Iterator[Run[W]]:
+        """Yield runs in which one step is delayed while everything else continues.
+
+        Before the step is released, one of these happens: nothing more, time passes, faults hit the
+        step's actor, or other disturbances occur.
+        """
+        random = self._random
+        work = DelayScheduler(moment, self._roles, self._pool, random)
+        assert moment.step is not None
+        if random.random() < LATE_DELAY_PROBABILITY:
+            work.go_on(0.0, random.randint(1, MOST_REACTIONS_STEPS))
+        work.hold(moment.step)
+        work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
+        waiting = work.moment()
+        if work.made:
+            yield self._ended(work, random.choice(REACTION_STEP_LIMITS))
+        if waiting.run.findings:
+            return
+        repeated = [row for row in self._rows if row.action in map(type, moment.disturbances)]
+        others = random.choice((repeated, self._kinds(faults=False), self._kinds(faults=True)))
+        faults = [row for row in self._rows if row.fault]
+        for kinds, victim in ((self._clocks, None), (faults, moment.step), (others, None)):
+            work = DelayScheduler(waiting, self._roles, self._pool, random)
+            for _ in range(1 if kinds is self._clocks else random.choice(BURST_SIZES)):
+                if self._disturb(work, random.sample(kinds, len(kinds)), victim):
+                    work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
+            if work.made:
+                yield self._ended(work, ONE_REACTION_STEPS)
+
+    def _solo(self, moment: Checkpoint[W]) -> Run[W]:
+        """Run one worker on its stale view while time passes and faults hit it."""
+        random = self._random
+        work = DelayScheduler(moment, self._roles, self._pool, random)
+        work.alone = actor_of(moment.step)
+        faults = [row for row in self._rows if row.fault]
+        for _ in range(1 + random.choice(BURST_SIZES)):
+            work.go_on(0.0, random.choice((0, 1, 2, ONE_REACTION_STEPS)))
+            random.shuffle(faults)
+            if random.random() < 0.4 or not self._disturb(work, faults, moment.step):
+                self._disturb(work, self._clocks)
+        work.go_on(0.0, ONE_REACTION_STEPS)
+        return work.run
+
+    def _ended(self, work: DelayScheduler[W], most: int) -> Run[W]:
+        """Release the delayed lanes, take at most ``most`` small steps, and return the run."""
+        if work.go_on(most=most):
+            self._doubt(work.run)
+        return work.run
+
+    def _look_around(self, run: Run[W]) -> bool:
+        """Record the kinds enabled here, so that no run waits for a kind that is never enabled."""
+        for row in self._rows:
+            if row.name not in self._possible and any(row.enabled(run.world)):
+                self._possible.add(row.name)
+        return False
+
+    def _kinds(self, *, faults: bool) -> list[Row[W]]:
+        """Sample a few kinds of fault, or of user operation (any other action but work or time)."""
+        others = self._roles.work | self._roles.clocks
+        rows = [
+            row
+            for row in self._rows
+            if row.name in self._possible and row.action not in others and bool(row.fault) == faults
+        ]
+        weights = [row.weight for row in rows]
+        return rows and self._random.choices(rows, weights, k=self._random.choice(KIND_COUNTS))
+
+    def _episode(self, moment: Checkpoint[W]) -> Run[W]:
+        random = self._random
+        work = DelayScheduler(
+            moment, self._roles, self._pool, random, random.choice(DELAY_PROBABILITIES)
+        )
+        operations, faults = self._kinds(faults=False), self._kinds(faults=True)
+        clocks = self._clocks
+        shares = 1, random.choice(FAULT_RATIOS) if faults else 0, random.choice(CLOCK_RATIOS)
+        for kinds in random.choices(
+            (operations, faults, clocks), shares, k=random.choice(DISTURBANCE_COUNTS)
+        ):
+            random.shuffle(kinds)
+            if kinds and self._pause(work, kinds[0]):
+                self._doubt(work.run)
+            if work.run.findings:
+                return work.run
+            if kinds is clocks and random.random() < FAIR_TIME_PROBABILITY:
+                for _ in range(random.choice(ROUND_COUNTS) - 1):
+                    work.tick()
+                    work.go_on(0.0, MOST_REACTIONS_STEPS)
+                work.tick()
+            elif not self._disturb(work, kinds) and kinds is not clocks:
+                kinds += self._kinds(faults=kinds is faults)
+                self._disturb(work, kinds)
+        self._look_around(work.run)
+        return self._ended(work, random.choice((MOST_REACTIONS_STEPS, MAX_WORK_STEPS)))
+
+    def _pause(self, work: DelayScheduler[W], row: Row[W]) -> bool:
+        """Run work until ``row`` is due and enabled; return True if the system converged first."""
+        began, steps = work.made, self._random.randint(0, self._random.choice(PAUSE_LENGTHS))
+
+        def is_due() -> bool:
+            return work.made >= began + steps and any(row.enabled(work.run.world))
+
+        if is_due() or not row.allowed(work.run.world):
+            return False
+        converged = work.go_on(
+            self._random.choice(RELEASE_PROBABILITIES), steps + MOST_REACTIONS_STEPS, is_due
+        )
+        return converged and work.made > began
+
+    def _disturb(
+        self, work: DelayScheduler[W], kinds: list[Row[W]], whom: Action | None = None
+    ) -> bool:
+        """Apply an action of the first enabled kind; with ``whom``, only to that step's actor."""
+        for row in () if work.run.findings else kinds:
+            actions = list(row.enabled(work.run.world))
+            if whom is not None:
+                actor = actor_of(whom)
+                actions = [each for each in actions if actor_of(each) == actor]
+            elif (
+                work.last is not None
+                and row.fault
+                and self._random.random() < SAME_ACTOR_PROBABILITY
+            ):
+                actions = [
+                    each for each in actions if actor_of(each) == actor_of(work.last)
+                ] or actions
+            if actions:
+                work.disturb(row, self._random.choice(actions))
+                return True
+        return False
+
+    def _doubt(self, run: Run[W]) -> None:
+        """Run a recovery phase if an ``eventually`` invariant does not hold in a converged state.
+
+        The more often the same invariants were checked this way, the less likely another check is.
+        The run changes only if the recovery phase finds a violation.
+        """
+        if run.findings:
+            return
+        reached = run.checker.reached(run.world, run.readings)
+        missing = tuple(each.invariant.name for each in reached if each.missing)
+        if missing and self._random.random() * self._doubts[missing] < 1:
+            self._doubts[missing] += 1
+            if not run.settle():
+                run.set_outcome(())

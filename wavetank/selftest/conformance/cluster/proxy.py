@@ -1,0 +1,135 @@
+"""HTTP proxy that applies each scenario's fault gate in front of a real API server.
+
+Bodies are forwarded unchanged, as JSON or protobuf. A request or event belongs to the scenario
+whose name it contains. Only requests whose path starts with the proxy's secret are served.
+"""
+
+from __future__ import annotations
+
+import re
+import secrets
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from http.client import HTTPException, HTTPResponse
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Lock
+from typing import Any
+
+from wavetank.selftest.conformance.cluster.fault_gate import VERBS, FaultGate
+from wavetank.selftest.conformance.kubernetes.record.real_server import (
+    KIND_BY_PLURAL,
+    RealApiServer,
+    serve_in_thread,
+)
+
+_PATH = re.compile(
+    r"/(?:api|apis/[^/]+)/\w+(?:/namespaces/[^/]+(?!/status|/finalize))?/(\w+)(?:/[^/?]+(/\w+)?)?"
+)
+
+
+class GateProxy(ThreadingHTTPServer):
+    """Forwards requests from ``address`` to the server ``behind``. ``gates`` is by scenario
+    name.
+    """
+
+    request_queue_size = 512
+
+    def __init__(self, behind: RealApiServer) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.behind, self.secret = behind, f"/{secrets.token_hex()}"
+        self.address = f"http://127.0.0.1:{self.server_port}{self.secret}"
+        self.gates: dict[bytes, FaultGate] = {}
+        self._lock = Lock()
+        self._held: dict[tuple[FaultGate, str], list[tuple[Any, bytes]]] = {}
+
+    def lets_pass(self, request: str, text: bytes) -> bool:
+        """Return whether the gate of the scenario named in ``text`` lets the request through."""
+        with self._lock:
+            return self._gate_of(text).lets_pass(request)
+
+    def tell(self, stream: Any, kind: str, event: bytes) -> None:
+        """Write the event to a watch stream, now or when its kind is no longer held."""
+        with self._lock:
+            gate = self._gate_of(event)
+            if kind in gate.held or (gate, kind) in self._held:
+                self._held.setdefault((gate, kind), []).append((stream, event))
+            else:
+                stream.write(event)
+
+    def release(self) -> None:
+        """Write the events whose kind is no longer held."""
+        with self._lock:
+            for key in [(gate, kind) for gate, kind in self._held if kind not in gate.held]:
+                for stream, event in self._held.pop(key):
+                    with suppress(OSError, ValueError):
+                        stream.write(event)
+
+    def _gate_of(self, text: bytes) -> FaultGate:
+        return next((gate for name, gate in list(self.gates.items()) if name in text), FaultGate())
+
+
+@contextmanager
+def run_proxy(server: RealApiServer) -> Iterator[GateProxy]:
+    """Run a proxy to the server until the end of the block."""
+    with serve_in_thread(proxy := GateProxy(server)):
+        yield proxy
+
+
+class _Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: GateProxy
+
+    def handle(self) -> None:
+        self._behind = self.server.behind.connect()
+        self._behind.timeout = None
+        with suppress(OSError, HTTPException):
+            super().handle()
+        self._behind.close()
+
+    def _pass_on(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if not self.path.startswith(self.server.secret):
+            return self._answer(401)
+        # A watch that ends would lose the events that are held.
+        path = re.sub(r"timeoutSeconds=\d+", "timeoutSeconds=86400", self.path)
+        path = path.removeprefix(self.server.secret)
+        named = _PATH.match(path)
+        what = KIND_BY_PLURAL.get(named[1], "") + (named[2] or "") if named else ""
+        # Event objects are numerous and are not compared.
+        if named and named[1] == "events" and self.command in ("POST", "PATCH"):
+            return self._answer(403)
+        if not self.server.lets_pass(f"{VERBS[self.command]} {what}", path.encode() + body):
+            return self._answer(503)
+        headers = {
+            key: self.headers[key] for key in ("Accept", "Content-Type") if key in self.headers
+        }
+        self._behind.request(self.command, path, body, self.server.behind.headers | headers)
+        response = self._behind.getresponse()
+        content_type = response.getheader("Content-Type", "")
+        if "watch=true" not in path or response.status != 200:
+            return self._answer(response.status, content_type, response.read())
+        self._answer(200, content_type, None)
+        while event := _next_event(response, content_type):
+            self.server.tell(self.wfile, what, event)
+        return None
+
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _pass_on  # noqa: N815
+
+    def _answer(self, code: int, form: str = "text/plain", body: bytes | None = b"") -> None:
+        """Send a response. If ``body`` is None, send only the headers of a stream."""
+        self.send_response_only(code)
+        self.send_header("Content-Type", form)
+        if body is None:
+            self.send_header("Connection", "close")
+        else:
+            self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body or b"")
+
+
+def _next_event(response: HTTPResponse, form: str) -> bytes:
+    if "protobuf" not in form:
+        return response.readline()
+    length = response.read(4)
+    return length + response.read(int.from_bytes(length))

@@ -1,0 +1,142 @@
+"""Records scenarios on a real kube-controller-manager and kube-scheduler, many concurrently.
+
+There is no kubelet; the scenarios set pod statuses. Each scenario makes its moves in its own second
+of the round, and its snapshot is taken just before the next round.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.support.processes import Process
+from wavetank.selftest.conformance.cluster import replay
+from wavetank.selftest.conformance.cluster.proxy import GateProxy, run_proxy
+from wavetank.selftest.conformance.cluster.replay import FLAGS
+from wavetank.selftest.conformance.cluster.scenario_client import JSON, ScenarioClient, Send
+from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS
+from wavetank.selftest.conformance.cluster.themes import ScenarioSpec
+from wavetank.selftest.conformance.kubernetes.record.real_server import (
+    TIMEOUT_SECONDS,
+    RealApiServer,
+    require_programs,
+    run_api_server,
+)
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
+from wavetank.selftest.conformance.recorder import Script, component, run_scripts
+
+CONTROLLERS = (
+    "cronjob daemonset deployment disruption endpoint endpointslice garbagecollector job namespace "
+    "persistentvolume-binder pv-protection pvc-protection replicaset replicationcontroller "
+    "resourcequota statefulset ttl-after-finished"
+)
+FEATURE_GATES = "--feature-gates=" + ",".join(
+    f"{gate}={str(is_on).lower()}" for gate, is_on in replay.FEATURE_GATES.items()
+)
+
+PROGRAMS = {
+    "kube-controller-manager": (
+        f"--controllers={','.join(CONTROLLERS.split())}",
+        FEATURE_GATES,
+        "--pvclaimbinder-sync-period=3s",
+        "--concurrent-namespace-syncs=30",
+        "--node-monitor-period=2s",
+        *(f"--{flag}={value}{'s' * flag.endswith('period')}" for flag, value in FLAGS.items()),
+    ),
+    "kube-scheduler": (),
+}
+"""The programs that run beside the API server, with their flags."""
+
+MOVE_INTERVAL = 0.2
+"""Seconds between two moves of a round, so that controllers can react. Shorter if a round has more
+than ten moves.
+"""
+
+STARTS_PER_SECOND = 2
+"""Number of scenarios that start per second. The first round causes the most load."""
+
+MAX_DELAY = 2
+"""Maximum delay in seconds. On a busy machine, a scenario whose turn comes later ends there."""
+
+_COMMON_FLAGS = ("--kube-api-qps=500", "--kube-api-burst=500")
+
+
+@contextmanager
+def run_control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[GateProxy]:
+    """Run the programs in this folder until the end of the block. Raises ``BadInput``."""
+    require_programs(folder, "kube-apiserver", *PROGRAMS)
+    with (
+        run_api_server(str(folder / "kube-apiserver"), None, FEATURE_GATES) as server,
+        ExitStack() as started,
+    ):
+        proxy = started.enter_context(run_proxy(server))
+        path, processes = server.kubeconfig(proxy.address), {}
+        for name, options in PROGRAMS.items():
+            flags = [f"--kubeconfig={path}", *_COMMON_FLAGS, *options]
+            if name == "kube-controller-manager":
+                flags += [f"--controllers={each}" for each in besides]
+            processes[name] = started.enter_context(component(folder / name, path.parent, *flags))
+        _wait_for_garbage_collector(server, processes["kube-controller-manager"])
+        processes["kube-scheduler"].check_running()
+        yield proxy
+
+
+def _wait_for_garbage_collector(server: RealApiServer, manager: Process) -> None:
+    """Wait until the garbage collector, the last controller to start, has deleted an orphan."""
+    send = SequenceRecorder(server, "start", managed=False).unrecorded
+    maps = "/api/v1/namespaces/start/configmaps"
+    owner = {"apiVersion": "v1", "kind": "Pod", "name": "gone", "uid": "gone"}
+    send("POST", maps, {"metadata": {"name": "left", "ownerReferences": [owner]}})
+    manager.wait_until(lambda: send("GET", f"{maps}/left")[0] == 404, TIMEOUT_SECONDS, interval=1)
+
+
+def record_scenarios(proxy: GateProxy, plots: Sequence[ScenarioSpec]) -> Iterator[list[Any]]:
+    """Record a scenario for each plot. Yield all recordings so far after each move and snapshot.
+
+    An unchanged object is stored as its index in the previous snapshot.
+    """
+    server, start = proxy.behind, int(time.time()) + 2
+    send = SequenceRecorder(server, f"from-{start}", managed=False).unrecorded
+    stories, scripts, free = [], [], start
+    for place, plot in enumerate(plots):
+        name, begins = f"{plot.name}-{len(proxy.gates):04}", start + place // STARTS_PER_SECOND
+        if plot.alone:
+            scripts.append((free, _clear_cluster(send)))
+            begins = free + ROUND_SECONDS
+        free = max(free, begins + ROUND_SECONDS * plot.rounds)
+        stories.append(story := plot.story(name, server.release, begins))
+        stage = ScenarioClient(send, story)
+        proxy.gates[name.encode()] = stage.gate
+        scripts.append((begins, _record_rounds(stage, plot, story["rounds"])))
+    for _ in run_scripts(scripts, max_delay=MAX_DELAY):
+        proxy.release()
+        yield stories
+
+
+def _clear_cluster(send: Send) -> Script:
+    """Delete the nodes and pods of all scenarios so far."""
+    pods = send("GET", "/api/v1/pods", None, JSON)[1]["items"]
+    for space in {each["metadata"]["namespace"] for each in pods}:
+        send("DELETE", f"/api/v1/namespaces/{space}/pods?gracePeriodSeconds=0", None, JSON)
+    send("DELETE", "/api/v1/nodes", None, JSON)
+    yield from ()
+
+
+def _record_rounds(stage: ScenarioClient, plot: ScenarioSpec, rounds: list[Any]) -> Script:
+    """Alternate moves and snapshots, appending to ``rounds``."""
+    before = list[Any]()
+    for number in range(plot.rounds):
+        made, refused = plot.moves(stage, number), []
+        for move in made:
+            refused.append(stage.move(*move))
+            yield time.time() + MOVE_INTERVAL * min(1, 10 / len(made))
+        ends = stage.begins + ROUND_SECONDS * (number + 1)
+        yield ends - 0.5
+        now = stage.look()
+        seen = [before.index(each) if each in before else each for each in now]
+        rounds.append({"moves": made, "seen": seen, "refused": list(filter(None, refused))})
+        before = now
+        yield ends

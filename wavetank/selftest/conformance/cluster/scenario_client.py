@@ -1,0 +1,94 @@
+"""A scenario's client of a real or modelled cluster: makes its moves and takes its snapshots.
+
+A scenario owns one namespace, and the cluster-scoped objects that carry its label. A move refers to
+an object by its index in the latest snapshot, because generated names differ between runs.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable
+from typing import Any
+
+from wavetank.model.api.coordination import NODE_LEASES
+from wavetank.model.api.rows import KINDS
+from wavetank.model.apiserver.patch import MERGE_PATCH
+from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, FaultGate
+from wavetank.selftest.conformance.cluster.snapshots import take_snapshot
+from wavetank.selftest.conformance.kubernetes.record.client import collection_of
+
+Send = Callable[[str, str, Any, str], tuple[int, Any]]
+"""Sends a request (method, path, body, content type) and returns the status code and body."""
+
+JSON = "application/json"
+LABEL = "story"
+_UID_OF = re.compile(r"uid of (\w+) ([\w-]+)")
+
+
+class ScenarioClient:
+    """The client of one scenario.
+
+    - ``name``, ``kinds``: the scenario's name and the kinds in its snapshots.
+    - ``begins``: its start time, in seconds since 1970.
+    - ``objects``: the objects of the latest snapshot, in its order.
+    """
+
+    def __init__(self, send: Send, story: Any) -> None:
+        self.send, self.gate = send, FaultGate(story.get("counts", ()))
+        self.name, self.kinds, self.begins = story["name"], story["kinds"], story["begins"]
+        self._also = tuple(story.get("also", ()))
+        self.objects: list[Any] = []
+        self._waits = False
+        self._uids: dict[tuple[str, str], str] = {}
+        self._hashes: dict[str, str] = {}
+
+    def look(self) -> list[Any]:
+        """Take a snapshot. It is empty in a round in which the scenario waits."""
+        if self._waits:
+            self._waits, self.objects = False, []
+            return []
+        found = []
+        for kind in self.kinds:
+            own = "" if KINDS[kind].namespaced else f"?labelSelector={LABEL}%3D{self.name}"
+            _, listed = self.send("GET", self._path(kind) + own, None, JSON)
+            found += [each | {"kind": kind} for each in listed["items"]]
+        self._uids |= {(o["kind"], o["metadata"]["name"]): o["metadata"]["uid"] for o in found}
+        seen = take_snapshot(found, self.begins, self._hashes, self._also)
+        self.objects = [obj for _, obj in seen]
+        return [shown for shown, _ in seen] + self.gate.look()
+
+    def move(self, method: str, what: str, which: int | str, body: Any) -> str:
+        """Make one move. Return the reason if the request was rejected, otherwise "".
+
+        ``what`` is a kind, or a subresource such as ``Pod/status``. ``which`` is an index or a
+        name. In the body, ``uid of Job work`` stands for the UID of the latest such object that the
+        scenario has created or seen.
+        """
+        if method == "WAIT":
+            self._waits = True
+            return ""
+        if method in GATE_COMMANDS:
+            self.gate.obey(method, what, str(which), body)
+            return ""
+        kind, _, subresource = what.partition("/")
+        name = which if isinstance(which, str) else self.objects[which]["metadata"]["name"]
+        text = _UID_OF.sub(lambda of: self._uids.get((of[1], of[2]), "nobody"), json.dumps(body))
+        body = json.loads(text.replace('Z"', '.000000Z"') if kind == "Lease" else text)
+        if method == "POST":
+            metadata = body.setdefault("metadata", {})
+            metadata["name"] = name
+            if not KINDS[kind].namespaced:
+                metadata["labels"] = metadata.get("labels", {}) | {LABEL: self.name}
+        is_new = method == "POST" and not subresource
+        path = (
+            self._path(kind) if is_new else f"{self._path(kind)}/{name}/{subresource}".rstrip("/")
+        )
+        code, response = self.send(method, path, body, MERGE_PATCH if method == "PATCH" else JSON)
+        if is_new and code == 201:
+            self._uids[kind, name] = response["metadata"]["uid"]
+        return f"{method} {what} {name}: {(response or {}).get('message')}" if code >= 400 else ""
+
+    def _path(self, kind: str) -> str:
+        space = NODE_LEASES if kind == "Lease" else self.name
+        return collection_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, space)

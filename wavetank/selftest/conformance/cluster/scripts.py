@@ -1,0 +1,200 @@
+"""Parser for hand-written control plane scenarios.
+
+A script contains only moves, never expected results.
+
+Keys of a script:
+
+- ``kinds``: the kinds that are compared after each round.
+- ``counts``: controller requests to compare, such as ``create Pod``. Creations and deletions are
+  counted; for other verbs, only whether any occurred is compared.
+- ``also``: patterns of fields to compare although ``snapshots.py`` omits them.
+- ``words``: macros. ``word(x, y)`` expands with ``x`` for ``$1``, and a missing argument is empty.
+  A macro may span moves and rounds. ``uses: FILE`` imports the macros of another file.
+- ``stories``: the scenarios by name, each a string of rounds or ``{kinds, counts, rounds}``.
+- ``besides``: further controllers to run (``node-lifecycle-controller``,
+  ``taint-eviction-controller``, ``pod-garbage-collector-controller``,
+  ``serviceaccount-controller``). Such a script is recorded separately.
+- ``alone: true``: the scenario starts after the previous ones have ended and been cleaned up.
+
+``|`` ends a round of ten seconds, and ``;`` a move. Moves are up to 0.2 s apart and the snapshot is
+taken after 9.5 s, so timers should expire around the fourth second. The moves are:
+
+- ``POST``, ``PATCH`` (a merge patch), ``PUT`` or ``DELETE``, then ``Kind[/subresource] WHICH``.
+  WHICH is a name, or ``all``, ``one`` or an index among the objects of the last snapshot that match
+  the filters after it: ``ready``, ``unready``, ``live``, ``ended``, ``staying``, ``deleting``,
+  ``bound``, ``unbound``, the type of a true condition, or ``~TEXT`` (the object's JSON, without
+  quotes and spaces, contains TEXT). ``a.b.c=YAML`` sets a field of the body; later fields merge
+  into earlier ones, and a number in the path indexes an earlier list.
+- ``HOLD Kind``, ``FREE Kind``: in between, no informer receives the scenario's events of that kind.
+- ``REFUSE Kind[/subresource] VERB [after=N] [times=N]``, ``ALLOW ...``: matching requests get 503.
+  VERB is ``create``, ``change``, ``delete`` or ``get``. Real controllers back off, so refuse only a
+  few times, or touch the object after ``ALLOW``.
+- ``WAIT``: skip the comparison after this round, for controllers that poll.
+
+Placeholders are ``NOW``, ``NOW-600`` and ``NOW+3`` (seconds from the start of the round), ``STORY``
+(the scenario's name, which should prefix nodes and volumes), ``ROUND``, ``PLACE`` (the object's
+index) and ``uid of Job work``. A node's heartbeat is ``PATCH Lease STORY-a spec.renewTime=NOW``; it
+is unreachable after 19 s without one. A zone is large above four nodes, and the pod garbage
+collector keeps two terminated pods.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.model.api.rows import KINDS
+from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, VERBS
+from wavetank.selftest.conformance.cluster.replay import OPTIONAL_CONTROLLERS
+from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
+from wavetank.selftest.conformance.cluster.themes import (
+    CREATE_NAMESPACE,
+    STATES,
+    ScenarioSpec,
+    expand_moves,
+)
+
+MAX_MACRO_DEPTH = 20
+"""Maximum nesting depth of macro (``words``) expansion."""
+
+_WORD = re.compile(r"([\w-]+)(?:\((.*)\))?", re.DOTALL)
+_FIELD = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
+
+
+def read_script(path: Path) -> list[ScenarioSpec]:
+    """Return the scenarios of a file. Raises :class:`BadInput` with the scenario and the move."""
+    script = _load_yaml(path)
+    match script:
+        case {"kinds": [*_], "words": dict(words), "stories": {**stories}}:
+            plots = []
+        case _:
+            raise BadInput(
+                f"{path}: expected the fields kinds (a list), words and stories (mappings)"
+            )
+    if "uses" in script:
+        match _load_yaml(path.parent / str(script["uses"])):
+            case {**common}:
+                words = common | words
+            case _:
+                raise BadInput(f"{path}: uses: expected a file with a mapping of macros")
+    for name, story in stories.items():
+        settings = script | (story if isinstance(story, dict) else {"rounds": story})
+        try:
+            plots.append(_parse_scenario(f"{path.stem}-{name}", settings, words))
+        except (ValueError, TypeError, yaml.YAMLError) as error:
+            raise BadInput(f"{path}: scenario {name}: {error}") from error
+    return plots
+
+
+def _load_yaml(path: Path) -> Any:
+    try:
+        return yaml.safe_load(path.read_text(encoding="utf-8"))
+    except (OSError, ValueError, yaml.YAMLError) as error:
+        raise BadInput(f"{path}: {error}") from error
+
+
+def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
+    if not re.fullmatch(r"[a-z0-9-]{,54}", name):
+        raise ValueError(f"invalid name {name}: expected at most 54 characters from a-z, 0-9 and -")
+    if not isinstance(settings.get("rounds"), str) or not set(settings["kinds"]) <= set(KINDS):
+        raise ValueError("expected a string in rounds and only built-in kinds in kinds")
+    text = " ".join(_expand_macros(settings["rounds"], words, MAX_MACRO_DEPTH))
+    rounds = [
+        [_parse_move(move) for move in _split(each, ";") if move.strip()]
+        for each in _split(text, "|")
+    ]
+    rounds[0].insert(0, CREATE_NAMESPACE)
+    counts, also, besides = [
+        list(map(str, settings.get(each, []))) for each in ("counts", "also", "besides")
+    ]
+    if not set(besides) <= set(OPTIONAL_CONTROLLERS):
+        raise ValueError(
+            "besides: expected a list of controllers; choose from: "
+            f"{', '.join(OPTIONAL_CONTROLLERS)}"
+        )
+    return ScenarioSpec(
+        name,
+        settings["kinds"],
+        len(rounds),
+        partial(_moves, rounds),
+        counts,
+        also,
+        besides,
+        bool(settings.get("alone")),
+    )
+
+
+def _moves(rounds: list[Any], stage: ScenarioClient, number: int) -> list[Any]:
+    return [move for line in rounds[number] for move in expand_moves(line, stage, number)]
+
+
+def _split(text: str, at: str) -> list[str]:
+    """Split at any of the characters ``at``, except inside brackets or double quotes."""
+    parts, depth, is_quoted = [""], 0, False
+    for each in text:
+        is_quoted ^= each == '"'
+        depth += 0 if is_quoted else (each in "([{") - (each in ")]}")
+        if each in at and not depth and not is_quoted:
+            parts.append("")
+        else:
+            parts[-1] += each
+    return parts
+
+
+def _expand_macros(text: str, words: Any, depth: int) -> Iterator[str]:
+    """Yield the tokens of the text with all macros expanded."""
+    if not depth:
+        raise ValueError(f"recursive macro in {truncate_name(text)}")
+    for mark in ";|":
+        text = f" {mark} ".join(_split(text, mark))
+    for piece in filter(None, _split(text, " \n")):
+        word = _WORD.fullmatch(piece)
+        if word is None or word[1] not in words:
+            yield piece
+            continue
+        expansion = str(words[word[1]])
+        for number, argument in enumerate(_split(word[2] or "", ","), 1):
+            expansion = expansion.replace(f"${number}", argument.strip())
+        yield from _expand_macros(re.sub(r"\$\d", "", expansion), words, depth - 1)
+
+
+def _parse_move(move: str) -> list[Any]:
+    head, body = [], dict[str, Any]()
+    for piece in filter(None, _split(move, " ")):
+        if field := _FIELD.fullmatch(piece):
+            value = yaml.safe_load(field[2])
+            for key in reversed(field[1].split(".")):
+                value = {key: value}
+            body = _merge(body, value)
+        else:
+            head.append(piece)
+    match head:
+        case ["WAIT"]:
+            head += ["Namespace", "STORY"]
+        case ["HOLD" | "FREE", kind] if kind in KINDS:
+            head.append("events")
+        case [method, what, which, *states] if (
+            method in (*VERBS, *GATE_COMMANDS)
+            and what.partition("/")[0] in KINDS
+            and (method not in GATE_COMMANDS or which in VERBS.values())
+            and all(each in STATES or each[0].isupper() or "~" in each for each in states)
+        ):
+            pass
+        case _:
+            raise ValueError(f"expected METHOD Kind WHICH [STATE...], found {' '.join(head)!r}")
+    return [" ".join(head), body]
+
+
+def _merge(old: Any, new: Any) -> Any:
+    """Merge ``new`` into ``old``. A numeric key is an index into an existing list."""
+    if isinstance(old, list) and isinstance(new, dict):
+        return [_merge(x, new[str(n)]) if str(n) in new else x for n, x in enumerate(old)]
+    if isinstance(old, dict) and isinstance(new, dict):
+        return old | {key: _merge(old.get(key), value) for key, value in new.items()}
+    return new

@@ -1,0 +1,134 @@
+"""Generates random control plane scenarios from the themes in ``themes.yaml``."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
+from wavetank.model.api.times import format_time
+from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
+from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS
+
+MAX_DRAWS = 50
+"""Maximum number of attempts to draw an applicable move. After that the round has none."""
+
+CREATE_NAMESPACE = ["POST Namespace STORY", {}]
+STATES = ("deleting", "staying", "ended", "live", "ready", "unready", "bound", "unbound")
+
+
+@frozen
+class ScenarioSpec:
+    """The definition of a scenario, before it is run.
+
+    - ``name``: the scenario's name.
+    - ``kinds``, ``counts``: the kinds and the requests in its snapshots.
+    - ``rounds``: the number of rounds.
+    - ``moves``: returns the moves of the round with a given number.
+    - ``also``: patterns of fields that are compared although they are normally excluded.
+    - ``besides``: additional controllers to run.
+    - ``alone``: whether no other scenario may have nodes or pods while it runs.
+    """
+
+    name: str
+    kinds: Sequence[str]
+    rounds: int
+    moves: Callable[[ScenarioClient, int], list[Any]]
+    counts: Sequence[str] = ()
+    also: Sequence[str] = ()
+    besides: Sequence[str] = ()
+    alone: bool = False
+
+    def story(self, name: str, release: str, begins: int) -> dict[str, Any]:
+        """Return the scenario's recording, with no rounds yet."""
+        looks = {"kinds": self.kinds, "counts": self.counts, "also": self.also}
+        looks |= {"besides": self.besides} if self.besides else {}
+        return {"name": name, "release": release, "begins": begins, **looks, "rounds": []}
+
+
+@cache
+def load_themes() -> dict[str, Any]:
+    """Return the themes by name. Each has ``kinds``, its ``first`` moves, and further ``moves``."""
+    data = load_yaml_with_choices(Path(__file__).with_name("themes.yaml"))
+    return {name: theme for name, theme in data.items() if name != "parts"}
+
+
+def generate_scenario(theme: str, seed: int, place: int, rounds: int) -> ScenarioSpec:
+    """Return the scenario with this index (``place``) for a theme and a seed."""
+    said, random = load_themes()[theme], Random(f"{theme}-{seed}-{place}")
+    return ScenarioSpec(
+        f"{theme}-{seed}", said["kinds"], rounds, partial(_generate_moves, said, random)
+    )
+
+
+def _generate_moves(theme: Any, random: Random, stage: ScenarioClient, number: int) -> list[Any]:
+    def made(line: Any, is_sure: bool = False) -> Iterator[Any]:
+        line = resolve_choices(line, random)
+        if isinstance(line[0], list):
+            yield from (move for each in line for move in made(each, is_sure=True))
+            return
+        there = [(obj["kind"], obj["metadata"]["name"]) for obj in stage.objects]
+        for method, what, which, body in expand_moves(line, stage, number, random):
+            is_there = (what.partition("/")[0], which) in there
+            if is_sure or isinstance(which, int) or (method == "POST") != is_there:
+                yield [method, what, which, body]
+
+    if not number:
+        return list(made([CREATE_NAMESPACE, *theme["first"]]))
+    draws = (list(made(random.choice(theme["moves"]))) for _ in range(MAX_DRAWS))
+    return next(filter(None, draws), [])
+
+
+def expand_moves(
+    line: Any, stage: ScenarioClient, number: int, random: Random | None = None
+) -> list[Any]:
+    """Expand ``[head, body]`` into arguments for ``Stage.move`` in the round with this number.
+
+    Without ``random``, ``one`` selects the first matching object.
+    """
+    now, text = stage.begins + ROUND_SECONDS * number, json.dumps(line)
+    for word, meant in {"STORY": stage.name, "SOON": "NOW+3", "ROUND": str(number)}.items():
+        text = text.replace(word, meant)
+    text = re.sub(r"NOW([+-]\d+)?", lambda by: format_time(now + int(by[1] or 0)), text)
+    head, body = json.loads(text)
+    method, what, which, *states = head.split()
+    if which not in ("one", "all") and not which.isdecimal():
+        return [[method, what, which, body]]
+    places = [
+        at
+        for at, obj in enumerate(stage.objects)
+        if obj["kind"] == what.partition("/")[0]
+        and all(_matches_state(obj, each) for each in states)
+    ]
+    if places and which != "all":
+        nth = 0 if which == "one" else int(which)
+        places = random.sample(places, 1) if random else places[nth : nth + 1]
+    text = json.dumps(body)
+    return [[method, what, at, json.loads(text.replace("PLACE", str(at + 1)))] for at in places]
+
+
+def _matches_state(obj: Any, state: str) -> bool:
+    if state.startswith("~"):
+        return state[1:] in json.dumps(obj, separators=(",", ":")).replace('"', "")
+    return state in _states(obj)
+
+
+def _states(obj: Any) -> set[str]:
+    """Return the words by which a move can select the object."""
+    status, metadata = obj.get("status", {}), obj["metadata"]
+    true = {each["type"] for each in status.get("conditions") or () if each["status"] == "True"}
+    return {
+        metadata["name"],
+        "deleting" if "deletionTimestamp" in metadata else "staying",
+        "ended" if status.get("phase") in ("Succeeded", "Failed") else "live",
+        "ready" if "Ready" in true else "unready",
+        "bound" if obj.get("spec", {}).get("nodeName") else "unbound",
+        *true,
+    }

@@ -1,0 +1,109 @@
+"""Recorded Deployment syncs: which ReplicaSets are scaled, and to what size.
+
+The recorder called the rolling update directly in mode ``rolling``, and the scaling code in mode
+``scale``. A full sync reaches the scaling code if the Deployment is paused. It reaches the rolling
+update if no ReplicaSet is annotated with another size, so that mode omits the annotations, which a
+rolling update does not read.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.pod import Container, PodSpec, PodTemplate, pod_template
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.workloads import (
+    Deployment,
+    DeploymentSpec,
+    DeploymentStrategy,
+    ReplicaSet,
+    ReplicaSetSpec,
+    ReplicaSetStatus,
+    RollingUpdate,
+)
+from wavetank.model.apiserver.requests import Update
+from wavetank.model.controllers import deployment as controllers
+from wavetank.model.controllers import new_replica_set as versions
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Uid
+from wavetank.selftest.conformance.controllers.decision import DecisionKind
+from wavetank.selftest.conformance.controllers.single_reconcile import requests_of
+
+_LABELS = FrozenMap({"app": "web"})
+_ANNOTATIONS = {
+    "desiredAnnotation": versions.DESIRED,
+    "maxReplicasAnnotation": versions.MOST,
+}
+
+
+def sync_deployment(given: Any) -> dict[str, Any]:
+    """Return the scaled ReplicaSets by name, and whether the new one or an old one was scaled."""
+    rolling = given["mode"] == "rolling"
+    deployment = _deployment(given, paused=not rolling)
+    sets = [_replica_set(each, deployment, annotated=not rolling) for each in given["replicaSets"]]
+    before = {rs.metadata.name: rs.spec.replicas for rs in sets}
+    after = dict(before)
+    requests = requests_of(controllers.DEPLOYMENT, (deployment, *sets), key_of(deployment))
+    for request in requests:
+        if isinstance(request, Update) and isinstance(request.obj, ReplicaSet):
+            after[request.obj.metadata.name] = request.obj.spec.replicas
+    changed = {name: count for name, count in after.items() if count != before[name]}
+    if not rolling:
+        return {"replicas": changed}
+    new = {each["name"] for each in given["replicaSets"] if each["new"]}
+    up, down = bool(new & changed.keys()), bool(changed.keys() - new)
+    return {"replicas": changed, "scaledUp": up, "scaledDown": down}
+
+
+def comparable_fields(recorded: Any) -> dict[str, Any]:
+    """Drop maxSurge and maxUnavailable: no request contains them, but all sizes depend on them."""
+    bounds = ("maxSurge", "maxUnavailable")
+    return {key: value for key, value in recorded.items() if key not in bounds}
+
+
+def _deployment(given: Any, *, paused: bool) -> Deployment:
+    bounds = RollingUpdate(given["maxSurge"], given["maxUnavailable"])
+    spec = DeploymentSpec(
+        given["replicas"],
+        LabelSelector(_LABELS),
+        _template("new"),
+        DeploymentStrategy(rolling_update=bounds),
+        paused=paused,
+    )
+    return Deployment(ObjectMeta(name="web", uid=Uid("web"), labels=_LABELS), spec)
+
+
+def _replica_set(each: Any, deployment: Deployment, *, annotated: bool) -> ReplicaSet:
+    name, replicas = each["name"], each["replicas"]
+    template = deployment.spec.template if each["new"] else _template(name)
+    labels = _LABELS.set(versions.HASH_LABEL, name)
+    notes = {
+        key: str(each[said]) for said, key in _ANNOTATIONS.items() if annotated and said in each
+    }
+    metadata = ObjectMeta(
+        name=name,
+        uid=Uid(name),
+        labels=labels,
+        annotations=FrozenMap(notes),
+        owner_references=(owner_of(deployment),),
+        creation_timestamp=1 + each["created"],
+    )
+    labelled = evolve(template, metadata=evolve(template.metadata, labels=labels))
+    return ReplicaSet(
+        metadata,
+        ReplicaSetSpec(replicas, LabelSelector(labels), labelled),
+        ReplicaSetStatus(replicas, each["availableReplicas"], each["availableReplicas"]),
+    )
+
+
+def _template(image: str) -> PodTemplate:
+    return pod_template(_LABELS, PodSpec((Container("main", image),)))
+
+
+DEPLOYMENT = DecisionKind(
+    "deployment", frozenset({"mode", "replicaSets"}), sync_deployment, comparable_fields
+)

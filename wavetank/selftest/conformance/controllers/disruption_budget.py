@@ -1,0 +1,76 @@
+"""Recorded PodDisruptionBudget syncs of Kubernetes 1.20: the resulting status."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.pod import Pod, PodStatus, pod_template, with_ready
+from wavetank.model.api.policy import (
+    PodDisruptionBudget,
+    PodDisruptionBudgetSpec,
+    PodDisruptionBudgetStatus,
+)
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.controllers.disruption import DISRUPTION_1_20
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Uid
+from wavetank.selftest.conformance.controllers.decision import DecisionKind
+from wavetank.selftest.conformance.controllers.single_reconcile import NOW, requests_of
+
+_LABELS = FrozenMap({"app": "web"})
+
+
+def sync_budget(given: Any) -> dict[str, Any]:
+    """Return the counts in the written status, or ``unchanged`` if all are 0 and none is
+    written.
+    """
+    template = pod_template(_LABELS, Pod(ObjectMeta()).spec)
+    sets = {
+        name: ReplicaSet(
+            ObjectMeta(name, uid=Uid(name)), ReplicaSetSpec(count, LabelSelector(_LABELS), template)
+        )
+        for name, count in given["replicaSets"].items()
+    }
+    pods = [_pod(f"pod-{n}", each, sets) for n, each in enumerate(given["pods"] or ())]
+    evicted = {
+        f"pod-{n}": NOW - int(each["disruptedSecondsAgo"])
+        for n, each in enumerate(given["pods"] or ())
+        if each.get("disruptedSecondsAgo") is not None
+    }
+    spec = PodDisruptionBudgetSpec(
+        LabelSelector(_LABELS), given.get("minAvailable"), given.get("maxUnavailable")
+    )
+    status = PodDisruptionBudgetStatus(disrupted_pods=FrozenMap(evicted))
+    budget = PodDisruptionBudget(ObjectMeta("web", uid=Uid("budget")), spec, status)
+    requests = requests_of(DISRUPTION_1_20, (budget, *sets.values(), *pods), key_of(budget))
+    statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
+    if not statuses:
+        return {"unchanged": True}
+    return {
+        "currentHealthy": statuses[-1].current_healthy,
+        "desiredHealthy": statuses[-1].desired_healthy,
+        "expectedPods": statuses[-1].expected_pods,
+        "disruptionsAllowed": statuses[-1].disruptions_allowed,
+        "disruptedPods": len(statuses[-1].disrupted_pods),
+    }
+
+
+def _pod(name: str, each: Any, sets: dict[str, ReplicaSet]) -> Pod:
+    owner = sets.get(each.get("replicaSet", ""))
+    metadata = ObjectMeta(
+        name,
+        uid=Uid(name),
+        labels=_LABELS,
+        owner_references=() if owner is None else (owner_of(owner),),
+        deletion_timestamp=NOW if each["terminating"] else None,
+    )
+    return Pod(metadata, status=with_ready(PodStatus("Running"), each["ready"], NOW - 1000))
+
+
+DISRUPTION_BUDGET = DecisionKind(
+    "disruption_budget", frozenset({"replicaSets", "pods"}), sync_budget
+)

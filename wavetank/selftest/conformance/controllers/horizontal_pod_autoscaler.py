@@ -1,0 +1,150 @@
+"""Recorded HorizontalPodAutoscaler decisions of Kubernetes 1.20: by metric, and by behavior.
+
+The recorder called the controller's functions individually. Here the whole autoscaler runs,
+configured so that no other rule applies. For ``pods`` and ``resource`` it may scale to any size at
+once. For ``limits`` the load calls for a very large size, or for zero.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.autoscaling import (
+    HorizontalPodAutoscaler,
+    HorizontalPodAutoscalerSpec,
+    ScaleTarget,
+)
+from wavetank.model.api.meta import KubeObject, ObjectMeta, condition, key_of
+from wavetank.model.api.pod import (
+    Container,
+    Pod,
+    PodSpec,
+    PodStatus,
+    ResourceRequirements,
+    with_ready,
+)
+from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.wire import freeze
+from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
+from wavetank.model.apiserver.requests import Update, UpdateStatus
+from wavetank.model.controllers.autoscaling.behavior import History
+from wavetank.model.controllers.autoscaling.controller import AUTOSCALER_1_20
+from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Uid
+from wavetank.selftest.conformance.controllers.decision import DecisionKind
+from wavetank.selftest.conformance.controllers.single_reconcile import NOW, run_reconcile
+
+_LABELS = FrozenMap({"app": "web"})
+_MAX_REPLICAS = 1_000_000
+_UNLIMITED_RULES = {
+    "stabilizationWindowSeconds": 0,
+    "policies": [{"type": "Pods", "value": _MAX_REPLICAS, "periodSeconds": 1}],
+}
+_UNLIMITED_BEHAVIOR = {"scaleUp": _UNLIMITED_RULES, "scaleDown": _UNLIMITED_RULES}
+
+
+def scale_by_metric(given: Any) -> dict[str, Any]:
+    """Return the desired replicas and the measured value, or the error."""
+    if given["function"] == "pods":
+        name, kind, unit = "some", "pods", "m"
+        goal = {"averageValue": f"{given['targetAverageValue']}m"}
+        source: dict[str, Any] = {"metric": {"name": name}, "target": goal}
+    else:
+        name, kind, unit = "memory", "resource", ""
+        goal = {"averageUtilization": given["targetUtilizationPercent"]}
+        source = {"name": name, "target": goal}
+    metric = {"type": kind.capitalize(), kind: source}
+    pods = [_pod(each, f"{USAGE}{name}", unit) for each in given["pods"]]
+    replicas, status = _run_autoscaler(
+        given["currentReplicas"], metric, _UNLIMITED_BEHAVIOR, pods=pods
+    )
+    active = condition(status.conditions, "ScalingActive")
+    if active is not None and active.status == "False":
+        return {"error": active.message.rpartition(": ")[2]}
+    read = status.current_metrics[0][kind]["current"]
+    percent = read.get("averageUtilization")
+    used = parse_quantity(read["averageValue"], 1000) if percent is None else percent
+    return {"replicas": replicas, "utilization": used}
+
+
+def _pod(each: Any, usage: str, unit: str) -> Pod:
+    value = each["value"]
+    notes = {} if value is None else {usage: f"{value}{unit}"}
+    container = Container(
+        resources=ResourceRequirements(FrozenMap({"memory": each["requestMilli"]}))
+    )
+    metadata = ObjectMeta(
+        each["name"],
+        uid=Uid(each["name"]),
+        labels=_LABELS,
+        annotations=FrozenMap(notes),
+        deletion_timestamp=NOW if each["terminating"] else None,
+    )
+    status = with_ready(PodStatus(each["phase"], start_time=1), each["ready"], 1)
+    return Pod(metadata, PodSpec((container,)), status)
+
+
+def find_scaling_limits(given: Any) -> dict[str, Any]:
+    """Return the sizes reached when the load calls for scaling up, and down, as far as allowed."""
+    current = given["currentReplicas"]
+    events = tuple((each["change"], NOW - each["secondsAgo"]) for each in given["events"] or ())
+    rules = {key: {**given[key], "stabilizationWindowSeconds": 0} for key in _UNLIMITED_BEHAVIOR}
+    source = {"metric": {"name": "queue"}, "target": {"averageValue": "1"}}
+    metric = {"type": "External", "external": source}
+    up, _ = _run_autoscaler(
+        current, metric, rules, load=_MAX_REPLICAS, history=History(changes=events)
+    )
+    removed = tuple((-count, at) for count, at in events)
+    down, _ = _run_autoscaler(current, metric, rules, load=0, history=History(changes=removed))
+    return {"scaleUpLimit": up, "scaleDownLimit": down}
+
+
+def clamp_limits(given: Any, recorded: Any) -> dict[str, Any]:
+    """Clamp the recorded limits: scaling never goes in the opposite direction, nor below zero."""
+    current = given["currentReplicas"]
+    down = max(0, min(recorded["scaleDownLimit"], current))
+    return {"scaleUpLimit": max(recorded["scaleUpLimit"], current), "scaleDownLimit": down}
+
+
+def _run_autoscaler(
+    current: int,
+    metric: Any,
+    behavior: Any,
+    *,
+    pods: list[Pod] | None = None,
+    load: int | None = None,
+    history: History | None = None,
+) -> tuple[int, Any]:
+    """Run the autoscaler once. Return the replicas that it requests and the status that it
+    writes.
+    """
+    target = ReplicaSet(
+        ObjectMeta("web", uid=Uid("target")), ReplicaSetSpec(current, LabelSelector(_LABELS))
+    )
+    spec = HorizontalPodAutoscalerSpec(
+        ScaleTarget(target.kind, "web"), 0, 2 * _MAX_REPLICAS, freeze([metric]), freeze(behavior)
+    )
+    annotations = FrozenMap({} if load is None else {f"{LOAD}queue": str(load)})
+    metadata = ObjectMeta("web", uid=Uid("scaler"), annotations=annotations)
+    scaler = HorizontalPodAutoscaler(metadata, spec)
+    memory = FrozenMap({metadata.uid: history or History()})
+    objects: tuple[KubeObject, ...] = (scaler, target, *(pods or ()))
+    requests = run_reconcile(AUTOSCALER_1_20, objects, key_of(scaler), memory=memory).asked
+    sizes = [each.obj.spec.replicas for each in requests if isinstance(each, Update)]
+    statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
+    return (sizes or [current])[-1], statuses[-1]
+
+
+_COMMON_FIELDS = frozenset({"function", "currentReplicas"})
+
+AUTOSCALER_FUNCTIONS = (
+    DecisionKind("horizontal_pod_autoscaler", _COMMON_FIELDS | {"pods"}, scale_by_metric),
+    DecisionKind(
+        "horizontal_pod_autoscaler limits",
+        _COMMON_FIELDS | {"scaleUp"},
+        find_scaling_limits,
+        bounded=clamp_limits,
+    ),
+)

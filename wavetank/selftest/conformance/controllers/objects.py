@@ -1,0 +1,18 @@
+"""Decodes the API objects in recordings, which Go wrote with many empty fields."""
+
+from __future__ import annotations
+
+from typing import Any, TypeVar
+
+from wavetank.core.support.errors import BadInput
+from wavetank.model.api.codec import Undecodable, decode
+
+T = TypeVar("T")
+
+
+def decode_recorded(kind: type[T], data: Any) -> T:
+    """Decode an object of this type. Raises :class:`BadInput` with the invalid field."""
+    try:
+        return decode(kind, data)
+    except Undecodable as error:
+        raise BadInput(f"invalid {kind.__name__}: {error}") from None

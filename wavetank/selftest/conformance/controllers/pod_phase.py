@@ -1,0 +1,55 @@
+"""Recorded pod phases: the phase that the kubelet reports for given container states."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import TERMINAL, Pod, PodSpec
+from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.kubelet.containers import Memory
+from wavetank.model.kubelet.kubelet import kubelet
+from wavetank.model.kubelet.status import phase_of, still_runs
+from wavetank.model.machines.container import ContainerRun, stage_of
+from wavetank.model.machines.machine import Machine, Sandbox
+from wavetank.model.sorts import Uid
+from wavetank.selftest.conformance.controllers.decision import DecisionKind
+from wavetank.selftest.conformance.controllers.objects import decode_recorded
+from wavetank.selftest.conformance.controllers.single_reconcile import run_reconcile
+
+
+def compute_phase(given: Any) -> dict[str, Any]:
+    """Return the phase in the first status that the kubelet writes.
+
+    Like the real kubelet, the model withholds a terminal phase while a container still runs. In
+    that case the withheld phase is returned.
+    """
+    spec = decode_recorded(PodSpec, given["spec"] | {"nodeName": "n1"})
+    pod = Pod(ObjectMeta("web", uid=Uid("uid-1")), spec)
+    stages = {c.name: stage_of(c, is_init=True) for c in spec.init_containers}
+    statuses = [decode_recorded(ContainerStatus, each) for each in given["containerStatuses"] or ()]
+    containers = tuple(_container_run(each, stages.get(each.name, "main")) for each in statuses)
+    sandbox = Sandbox(key_of(pod), pod.metadata.uid, containers=containers)
+    phase = phase_of(spec, {run.name: run for run in containers})
+    if phase in TERMINAL and still_runs(sandbox):
+        return {"phase": phase}
+    machine = Machine(Node(ObjectMeta("n1", ""))).with_pod(sandbox)
+    admitted = Memory(has_begun=True)
+    result = run_reconcile(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)
+    phases = [each.obj.status.phase for each in result.asked if isinstance(each, UpdateStatus)]
+    return {"phase": phases[0]}
+
+
+def _container_run(status: ContainerStatus, stage: str) -> ContainerRun:
+    """Return the container's runtime state that corresponds to its status."""
+    now, last = status.state, status.last_state.terminated
+    ended = last if now.terminated is None else now.terminated
+    state = "running" if now.running else "ended" if now.terminated else "waiting"
+    code = None if ended is None else ended.exit_code
+    began = 0 if now.running else None
+    return ContainerRun(status.name, stage, state, started_at=began, exit_code=code)
+
+
+POD_PHASE = DecisionKind("pod_phase", frozenset({"containerStatuses", "spec"}), compute_phase)

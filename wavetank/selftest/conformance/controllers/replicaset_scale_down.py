@@ -1,0 +1,87 @@
+"""Recorded ReplicaSet scale-downs of Kubernetes 1.20: the order in which pods are deleted.
+
+One pod ranks before another if at some size only the first is deleted, regardless of their names.
+Ties are broken by position in the cache, so each case runs with the names in ascending and in
+descending order. ``related`` has the pods of another ReplicaSet of the same Deployment.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.pod import Pod, pod_template
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.controllers.replica_set import REPLICA_SET_1_20
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Uid
+from wavetank.selftest.conformance.controllers.decision import DecisionKind
+from wavetank.selftest.conformance.controllers.objects import decode_recorded
+from wavetank.selftest.conformance.controllers.single_reconcile import requests_of
+
+
+def rank_deletions(given: Any) -> dict[str, Any]:
+    """Return, for each pod, the names of the pods that are deleted after it, if there are any."""
+    names = [pod["metadata"]["name"] for pod in given["pods"] or ()]
+    before = [set(_deletion_pairs(given, order)) for order in (names, names[::-1])]
+    always = before[0] & before[1]
+    later = {name: sorted(each for each in names if (name, each) in always) for name in names}
+    return {"deletedBefore": {name: others for name, others in later.items() if others}}
+
+
+def _deletion_pairs(given: Any, order: list[str]) -> Iterator[tuple[str, str]]:
+    """Yield (deleted pod, remaining pod) for each size, with the pods in this order in the
+    cache.
+    """
+    deployment = Deployment(ObjectMeta(name="web", uid=Uid("web")))
+    original_names = {f"pod-{place}": name for place, name in enumerate(order)}
+    rs, other = (_replica_set(name, deployment) for name in ("ours", "other"))
+    by_name = {pod["metadata"]["name"]: pod for pod in given["pods"] or ()}
+    pods = [_pod(by_name[name], called_now, rs) for called_now, name in original_names.items()]
+    related = [
+        _pod(pod, f"related-{place}", other) for place, pod in enumerate(given["related"] or ())
+    ]
+    for size in range(1, len(pods)):
+        smaller = evolve(rs, spec=evolve(rs.spec, replicas=size))
+        requests = requests_of(REPLICA_SET_1_20, (smaller, other, *pods, *related), key_of(rs))
+        gone = {
+            original_names[request.key.partition("/")[2]]
+            for request in requests
+            if type(request) is Delete
+        }
+        yield from (
+            (deleted, remaining) for deleted in gone for remaining in order if remaining not in gone
+        )
+
+
+def _replica_set(name: str, deployment: Deployment) -> ReplicaSet:
+    labels = FrozenMap({"of": name})
+    metadata = ObjectMeta(
+        name=name, uid=Uid(name), labels=labels, owner_references=(owner_of(deployment),)
+    )
+    template = pod_template(labels, Pod(ObjectMeta()).spec)
+    return ReplicaSet(metadata, ReplicaSetSpec(0, LabelSelector(labels), template))
+
+
+def _pod(data: Any, name: str, rs: ReplicaSet) -> Pod:
+    pod = decode_recorded(Pod, data)
+    metadata = evolve(
+        pod.metadata,
+        name=name,
+        namespace=rs.metadata.namespace,
+        uid=Uid(name),
+        labels=rs.spec.template.labels,
+        owner_references=(owner_of(rs),),
+    )
+    return evolve(pod, metadata=metadata)
+
+
+REPLICASET_SCALE_DOWN = DecisionKind(
+    "replicaset_scale_down", frozenset({"pods", "related"}), rank_deletions
+)

@@ -1,0 +1,76 @@
+"""Recorded StatefulSet syncs of Kubernetes 1.20: the pods created and deleted, in order.
+
+The recorder labelled its pods ``current`` and ``update``, which are not the names of any revision
+of its StatefulSet. All pods are therefore outdated, whether or not the input says ``updating``. It
+reports a newly created pod as ``current``, its name for any revision other than ``update``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, pod_template, with_ready
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.stateful_set import (
+    PartitionedUpdate,
+    StatefulSet,
+    StatefulSetSpec,
+    StatefulSetUpdateStrategy,
+)
+from wavetank.model.apiserver.requests import Create, Delete, Request
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_1_20
+from wavetank.model.controllers.stateful_set.members import new_pod, revision_of
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Uid
+from wavetank.selftest.conformance.controllers.decision import DecisionKind
+from wavetank.selftest.conformance.controllers.single_reconcile import NOW, requests_of
+
+_LABELS = FrozenMap({"app": "web"})
+
+
+def sync_stateful_set(given: Any) -> dict[str, Any]:
+    """Return the operations on pods, such as ``create web-0 current`` and ``delete web-1``."""
+    owner = _stateful_set(given)
+    pods = [_pod(each, owner) for each in given["pods"]]
+    requests = requests_of(STATEFUL_SET_1_20, (owner, *pods), key_of(owner))
+    return {"operations": [words for request in requests for words in _format_operation(request)]}
+
+
+def _format_operation(request: Request) -> Iterator[str]:
+    if isinstance(request, Create) and isinstance(request.obj, Pod):
+        version = "update" if revision_of(request.obj) == "update" else "current"
+        yield f"create {request.obj.metadata.name} {version}"
+    if isinstance(request, Delete) and request.kind == Pod.kind:
+        yield f"delete {request.key.partition('/')[2]}"
+
+
+def _stateful_set(given: Any) -> StatefulSet:
+    rolling = given["updateStrategy"] == "RollingUpdate"
+    strategy = StatefulSetUpdateStrategy(
+        given["updateStrategy"], PartitionedUpdate(given["partition"]) if rolling else None
+    )
+    spec = StatefulSetSpec(
+        given["replicas"],
+        LabelSelector(_LABELS),
+        pod_template(_LABELS, PodSpec((Container("main", "web:1"),))),
+        pod_management_policy=given["podManagementPolicy"],
+        update_strategy=strategy,
+    )
+    return StatefulSet(ObjectMeta(name="web", uid=Uid("web"), labels=_LABELS), spec)
+
+
+def _pod(each: Any, owner: StatefulSet) -> Pod:
+    pod = new_pod(owner, owner.spec.template, each["revision"], each["ordinal"])
+    gone = NOW if each["terminating"] else None
+    metadata = evolve(pod.metadata, uid=Uid(pod.metadata.name), deletion_timestamp=gone)
+    status = with_ready(PodStatus(each["phase"]), each["ready"], NOW - 60)
+    return evolve(pod, metadata=metadata, status=status)
+
+
+STATEFULSET = DecisionKind(
+    "statefulset", frozenset({"podManagementPolicy", "updateStrategy"}), sync_stateful_set
+)

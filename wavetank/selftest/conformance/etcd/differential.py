@@ -1,0 +1,199 @@
+"""Differential testing of a real etcd and the model with random sequences of requests.
+
+Hypothesis generates the sequences, and the first one that shows a difference is shrunk. A sequence
+counts as different only if it differs on every attempt: a real server has a clock, and on a busy
+machine a lease may expire or a watch event may be late.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from attrs import field, frozen
+from hypothesis import given, settings
+
+from wavetank.model.evolve import evolve
+from wavetank.programs.etcd.client import EtcdClient, ServerUnavailable
+from wavetank.programs.etcd.server import RealEtcd, run_etcd
+from wavetank.selftest.conformance.etcd.admin_sequences import QUOTA
+from wavetank.selftest.conformance.etcd.comparison import ResponseDifference, SequenceComparison
+from wavetank.selftest.conformance.etcd.scripted_sequences import SCRIPTED_SEQUENCES, SERVER_FLAGS
+from wavetank.selftest.conformance.etcd.sequences import sequences, shrink_candidates
+from wavetank.selftest.conformance.etcd.steps import Step
+
+QUOTA_FLAG = f"--quota-backend-bytes={QUOTA}"
+"""The flag with which the server for random sequences is started."""
+
+RANDOM_BYTES = 8192
+"""Number of random bytes from which one sequence is generated."""
+
+ATTEMPTS = 3
+"""Number of attempts in which a sequence must differ to count as a difference."""
+
+
+@frozen
+class DifferingSequence:
+    """A sequence of requests, and the difference that it shows."""
+
+    steps: tuple[Step, ...]
+    difference: ResponseDifference
+
+
+@frozen
+class CampaignResult:
+    """The result of a differential test run.
+
+    - ``seconds``: the duration of the random sequences.
+    - ``asked``: the number of requests by kind, excluding those made while shrinking.
+    - ``once``: the sequences that differed, but not when they were repeated.
+    - ``found``: the repeatable difference, or None.
+    - ``refusals``: the number of occurrences of each error.
+    - ``tours``: the scripted sequences on which both sides agreed.
+    """
+
+    seconds: float
+    asked: Counter[str] = field(factory=Counter)
+    once: tuple[DifferingSequence, ...] = ()
+    found: DifferingSequence | None = None
+    refusals: Counter[str] = field(factory=Counter)
+    tours: tuple[str, ...] = ()
+
+
+SequenceCallback = Callable[[SequenceComparison], None]
+"""A callback that receives each sequence that ran to its end."""
+
+
+class _Differs(Exception):
+    """Raised when the real etcd and the model respond differently."""
+
+
+class _Campaign:
+    def __init__(
+        self,
+        server: RealEtcd,
+        client: EtcdClient,
+        tell: Callable[[int], None],
+        keep: SequenceCallback,
+    ) -> None:
+        self.server, self.client = server, client
+        self.refusals: Counter[str] = Counter()
+        self.tell, self.keep = tell, keep
+        self.asked: Counter[str] = Counter()
+        self.once: tuple[DifferingSequence, ...] = ()
+        self.is_gone = False
+        self.found: DifferingSequence | None = None
+
+    def look(self, steps: Sequence[Step]) -> None:
+        """Run the sequence on both sides. Raises :class:`_Differs` if they differ."""
+        if self.is_gone:
+            return
+        difference: ResponseDifference | None = None
+        for tried in range(ATTEMPTS):
+            both, earlier = SequenceComparison(self.server, self.client, QUOTA), difference
+            try:
+                difference = both.run(steps)
+            except ServerUnavailable as gone:
+                self.is_gone = True
+                difference = ResponseDifference(
+                    both.asked, words=f"the etcd server is unavailable: {gone}"
+                )
+                break
+            if self.found is None and not tried:
+                self.asked += both.compared
+                self.refusals += both.refusals
+                self.tell(self.asked.total())
+            if difference is None:
+                self.keep(both)
+                if earlier is not None and self.found is None:
+                    self.once += (DifferingSequence(tuple(steps), earlier),)
+                return
+        assert difference is not None
+        self.found = DifferingSequence(tuple(steps), difference)
+        raise _Differs
+
+    def shrink(self) -> None:
+        """Shrink the differing sequence until nothing more can be removed."""
+        while self.found is not None and not self.is_gone:
+            with suppress(_Differs):
+                for steps in shrink_candidates(self.found.steps):
+                    self.look(steps)
+                return
+
+
+@contextmanager
+def start_etcd_with_client(binary: Path, *options: str) -> Iterator[tuple[RealEtcd, EtcdClient]]:
+    """Run an etcd that is tuned for speed rather than durability, with a client."""
+    with run_etcd(binary, "--unsafe-no-fsync", "--bcrypt-cost=4", *options) as server:
+        client = EtcdClient(server.address)
+        try:
+            yield server, client
+        finally:
+            client.close()
+
+
+def run_scripted_sequences(
+    outcome: CampaignResult,
+    binary: Path,
+    tell: Callable[[str], None],
+    keep: SequenceCallback = lambda _: None,
+) -> CampaignResult:
+    """Run each scripted sequence on a new server, up to the first difference. Return the updated
+    result.
+    """
+    for name, steps in SCRIPTED_SEQUENCES.items():
+        tell(name)
+        earlier: tuple[DifferingSequence, ...] = ()
+        for _ in range(ATTEMPTS):
+            with start_etcd_with_client(binary, *SERVER_FLAGS) as (server, client):
+                both = SequenceComparison(server, client)
+                try:
+                    difference = both.run(steps)
+                except ServerUnavailable as gone:
+                    difference = ResponseDifference(
+                        both.asked, words=f"the etcd server is unavailable: {gone}"
+                    )
+            if difference is None:
+                keep(both)
+                break
+            earlier = (DifferingSequence(steps, difference),)
+        if difference is not None:
+            return evolve(outcome, found=DifferingSequence(steps, difference))
+        outcome = evolve(
+            outcome,
+            asked=outcome.asked + both.compared,
+            refusals=outcome.refusals + both.refusals,
+            once=outcome.once + earlier,
+            tours=(*outcome.tours, name),
+        )
+    return outcome
+
+
+def run_random_sequences(
+    server: RealEtcd,
+    client: EtcdClient,
+    requests: int,
+    first_seed: int,
+    tell: Callable[[int], None] = lambda _: None,
+    keep: SequenceCallback = lambda _: None,
+) -> CampaignResult:
+    """Send at least ``requests`` requests to both sides, or stop at the first difference.
+
+    The server must have been started with :data:`QUOTA_FLAG`. ``tell`` receives the number of
+    requests so far.
+    """
+    began = time.monotonic()
+    campaign = _Campaign(server, client, tell, keep)
+    drawn: Any = settings(database=None, deadline=None)(given(sequences())(campaign.look))
+    random = Random(first_seed)
+    with suppress(_Differs):  # plain random bytes, because Hypothesis's own examples repeat
+        while campaign.asked.total() < requests:
+            drawn.hypothesis.fuzz_one_input(random.randbytes(RANDOM_BYTES))
+    campaign.shrink()
+    seconds = time.monotonic() - began
+    return CampaignResult(seconds, campaign.asked, campaign.once, campaign.found, campaign.refusals)

@@ -1,0 +1,103 @@
+"""The model's side of the etcd comparison: the ``etcd`` model, with each call run to completion."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from attrs import frozen
+
+from wavetank.model.assembled.etcd import ETCD
+from wavetank.model.etcd.atomic import FIRST
+from wavetank.model.etcd.auth import Auth
+from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.cluster import EtcdConfig, send, start_etcd
+from wavetank.model.etcd.config import ServerConfig
+from wavetank.model.etcd.hosting import newest_configuration
+from wavetank.model.etcd.lease_actions import PassSecond, RunLessor
+from wavetank.model.etcd.member_requests import Peer
+from wavetank.model.etcd.membership import Membership
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.requests import Reply, Request
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, NotEnabled
+from wavetank.model.raft.group.config import RaftConfig
+from wavetank.model.raft.group.rules import Crash, Restart, Tick, TimeOut
+from wavetank.model.sorts import MemberId
+
+SPARES = 3
+"""Number of members that a sequence can add."""
+
+MAX_REQUEST_BYTES = 3 * 512 * 1024
+"""A real server's default maximum request size."""
+
+
+@frozen
+class InitialState:
+    """The initial state of a member: its last key was deleted at ``revision``, where it is
+    compacted.
+
+    ``quota`` is in bytes; 0 means the default.
+    """
+
+    revision: int
+    auth_revision: int
+    peer_url: str
+    quota: int = 0
+
+    def store(self) -> Store:
+        """Return the member's initial store."""
+        alone = Membership(FrozenMap({FIRST: Peer(FIRST, (self.peer_url,))}))
+        store = Store(self.revision - 2, auth=Auth(revision=self.auth_revision), membership=alone)
+        return store.put("a", "").delete("a").compact(self.revision)
+
+
+class ModelCluster:
+    """A modelled one-member cluster. Spare members stay down until :meth:`turn_to` selects them.
+
+    ``world`` is the current state. ``member`` is the member that receives the requests.
+    """
+
+    def __init__(self, beginning: InitialState) -> None:
+        store, quota = beginning.store(), beginning.quota
+        servers = ServerConfig(counts_leases=True, quota=quota, max_request_bytes=MAX_REQUEST_BYTES)
+        raft = RaftConfig(
+            members=1, spares=SPARES, entries_max=64, faults=FrozenMap({"crash": SPARES})
+        )
+        self.world = start_etcd(EtcdConfig(clients=0, raft=raft, servers=servers), store)
+        self.member = FIRST
+        self._take(*map(Crash, self.world.group.ids[1:]), TimeOut(FIRST), Replicate())
+
+    @property
+    def store(self) -> Store:
+        """The store of the member that receives the requests."""
+        server = self.world.server(self.member)
+        assert server is not None
+        return server.store
+
+    @property
+    def agrees_with_raft(self) -> bool:
+        """Whether the member list has exactly Raft's voters. A bug in some releases lists more."""
+        return self.store.membership.voters() == newest_configuration(self.world.group).voters
+
+    def ask(self, request: Request, user: str) -> Reply | None:
+        """Send a request and return the reply, or None if there is none."""
+        call = Call(f"q{self.world.asked}", "client", request, user=user)
+        self.world = send(self.world, call, self.member).world
+        self._take(Replicate())
+        return self.world.client(call.client).answers.get(call.id)
+
+    def wait(self, seconds: int) -> None:
+        """Advance the clock, so that leases age and expire."""
+        for _ in range(seconds):
+            self._take(PassSecond(), *map(RunLessor, self.world.group.ids), Replicate())
+
+    def turn_to(self, member: MemberId) -> None:
+        """Start the member, let it hear from the leader, and send further requests to it."""
+        self._take(Restart(member), Tick(self.world.group.running(self.member).leader), Replicate())
+        self.member = member
+
+    def _take(self, *actions: Action) -> None:
+        for action in actions:
+            with suppress(NotEnabled):
+                self.world = ETCD.step(self.world, action).world

@@ -1,0 +1,131 @@
+"""Recordings of a real etcd, with which the model can be compared without a server.
+
+Each line is one sequence: ``etcd`` (the version), ``beginning``, ``exchanges``, and ``watches``
+(the output of each watch). Only the fields of a reply that the model can know are compared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any, get_args
+
+from attrs import frozen
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.model.etcd import auth_requests
+from wavetank.model.etcd.requests import Refused, Reply
+from wavetank.model.etcd.watch_stream import WatchRequest
+from wavetank.model.stored_names import stored_name
+from wavetank.selftest.conformance.etcd.model_cluster import InitialState, ModelCluster
+from wavetank.selftest.conformance.etcd.releases import (
+    emulate_release,
+    error_in_release,
+    parse_version,
+)
+from wavetank.selftest.conformance.etcd.steps import Step, TurnTo, Wait
+from wavetank.selftest.conformance.etcd.watch_comparison import ModelWatches, WatchOutput
+from wavetank.selftest.conformance.json_lines import read_json_lines
+
+_STEPS = {
+    stored_name(each): each
+    for each in (*get_args(Step), *vars(auth_requests).values())
+    if isinstance(each, type) and issubclass(each, Step)
+}
+
+UNPREDICTABLE_FIELDS = {
+    "LeaseTimeToLiveReply": ("ttl",),
+    "StatusReply": ("raft_term", "raft_index", "raft_applied_index", "db_size", "db_size_in_use"),
+}
+"""Reply fields that depend on a clock or on the server's earlier history."""
+
+
+@frozen
+class RecordedSequence:
+    """One recorded sequence. ``at`` is its file and line. An exchange is (step, user, response)."""
+
+    at: str
+    version: str
+    beginning: InitialState
+    exchanges: tuple[tuple[Step, str, Any], ...]
+    watches: Any
+
+
+def encode_exchange(
+    step: Step, user: str, reply: Reply | None = None, code: str = ""
+) -> dict[str, Any]:
+    """Return a step and its reply, if it has one, as JSON data."""
+    request = {"ask": stored_name(type(step)), "with": to_json_data(step, terse=True), "user": user}
+    return {**request, "answer": reply and _encode_reply(reply, code)}
+
+
+def _encode_reply(reply: Reply, code: str) -> list[Any]:
+    name, fields = stored_name(type(reply)), to_json_data(reply, terse=True)
+    unknown = () if fields.get("ttl") == -1 else UNPREDICTABLE_FIELDS.get(name, ())
+    return [code, name, {field: value for field, value in fields.items() if field not in unknown}]
+
+
+def encode_watch_output(watches: Mapping[int, Sequence[WatchOutput]]) -> dict[str, Any]:
+    """Return the output of each watch, by watch ID, as JSON data."""
+    return {
+        str(number): to_json_data(tuple(told), terse=True)
+        for number, told in watches.items()
+        if told
+    }
+
+
+def read_sequences(path: Path) -> Iterator[RecordedSequence]:
+    """Yield the sequences of a file. Raises ``BadInput`` with the file and line."""
+    for number, data in read_json_lines(path, "one sequence of etcd requests"):
+        at = f"{path}:{number}"
+        try:
+            exchanges = tuple(
+                (
+                    from_json_data(_STEPS[one["ask"]], one["with"], at, "with"),
+                    one["user"],
+                    one["answer"],
+                )
+                for one in data["exchanges"]
+            )
+            beginning = from_json_data(InitialState, data["beginning"], at, "beginning")
+            yield RecordedSequence(at, str(data["etcd"]), beginning, exchanges, data["watches"])
+        except (LookupError, TypeError):
+            raise BadInput(
+                f"{at}: expected a line written by `wavetank conform etcd --record`"
+            ) from None
+
+
+def first_difference(recorded: RecordedSequence) -> str:
+    """Describe the first response in which the model differs, or return ""."""
+    with emulate_release(recorded.version):
+        model, watches = ModelCluster(recorded.beginning), ModelWatches()
+        for number, (step, user, real) in enumerate(recorded.exchanges, 1):
+            if (modelled := _run_step(model, watches, step, user, recorded.version)) != real:
+                where = f"{recorded.at}, step {number}, {step.sentence():.200}"
+                return f"{where}: etcd returned {real!s:.400}; the model returned {modelled!s:.400}"
+    if (modelled := encode_watch_output(watches.told)) != recorded.watches:
+        return (
+            f"{recorded.at}, watches: etcd sent {recorded.watches!s:.400}; the model sent "
+            f"{modelled!s:.400}"
+        )
+    return ""
+
+
+def _run_step(
+    model: ModelCluster, watches: ModelWatches, step: Step, user: str, version: str
+) -> Any:
+    if isinstance(step, TurnTo):
+        model.turn_to(step.member)
+    elif isinstance(step, Wait):
+        model.wait(step.seconds)
+        watches.waited(model.store)
+    elif isinstance(step, WatchRequest):
+        watches.ask(step, model.store, user)
+    elif (reply := model.ask(step, user)) is not None:
+        watches.moved_on(model.store)
+        if not isinstance(reply, Refused):
+            return _encode_reply(reply, "OK")
+        error, code = error_in_release(parse_version(version), step, reply.error)
+        return _encode_reply(Refused(0, error), code)
+    return None

@@ -1,0 +1,271 @@
+"""Known differences between etcd releases and the model, which follows the newest release.
+
+A difference is a bug in a release, or behaviour that was added later. It is injected into the model
+while the model is compared with that release. Each entry cites its source.
+
+Only 3.4.23, 3.5.1 and 3.5.30 have been run; other versions come from change logs and source code.
+
+The suite never sends:
+
+- a transaction that deletes from a key to the end and then puts one of those keys with
+  ``ignore_value`` or ``ignore_lease``. etcd panics when it applies this, and on every restart (etcd
+  issues 22376 and 22445);
+- from users other than root, an inverted range or, after 3.5.1, anything but key and user requests;
+- authentication and alarms, or two kinds of alarm, in one sequence (etcd pull request 22386);
+- a membership change directly after another (etcd issue 15528), or once a release lists a learner
+  as a voter;
+- a new watch on a stream that was opened with an earlier token;
+- AuthStatus before 3.5, or HashKV of a compacted revision after 3.5.1.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.defect import Defect, Replacement
+from wavetank.core.defects.etcd.e13_watch_at_compact_revision import DEFECT as E13
+from wavetank.core.support.errors import BadInput
+from wavetank.model.etcd.alarms import alarm_reply, cost, cost_of_branch
+from wavetank.model.etcd.auth import ROOT, told_of_role
+from wavetank.model.etcd.auth_requests import AuthRequest, AuthStatus
+from wavetank.model.etcd.errors import (
+    COMPACTED,
+    EMPTY_USER,
+    FUTURE_REVISION,
+    GRPC_CODES,
+    INVALID_TOKEN,
+    KEY_NOT_FOUND,
+    LEASE_NOT_FOUND,
+    PERMISSION_DENIED,
+)
+from wavetank.model.etcd.maintenance_requests import AlarmReply, Defragment, HashKV
+from wavetank.model.etcd.member_requests import Peer
+from wavetank.model.etcd.membership import updated
+from wavetank.model.etcd.mvcc import Store, first_refusal
+from wavetank.model.etcd.permissions import checked_operations
+from wavetank.model.etcd.records import is_too_old_to_hash
+from wavetank.model.etcd.requests import TO_THE_END, Operation, Put, Range, Request, Txn
+from wavetank.model.etcd.watch_stream import (
+    id_when_denied,
+    is_told_of_progress,
+    reason_when_denied,
+    refuses_to_start,
+    watched_range,
+)
+from wavetank.selftest.conformance.etcd.steps import Step
+
+Version = tuple[int, int, int]
+
+
+@frozen
+class ReleaseDifference:
+    """One way in which older releases behave differently.
+
+    - ``what``: a one-sentence description.
+    - ``source``: where etcd documents it.
+    - ``since``: for each minor version, the first patch release that behaves like the model. Later
+      minor versions do so too; earlier ones do not.
+    - ``replaces``: the functions to replace in the model for older releases.
+    """
+
+    what: str
+    source: str
+    since: Mapping[tuple[int, int], int]
+    replaces: tuple[Replacement, ...]
+
+    def is_in(self, version: Version) -> bool:
+        """Return whether this release has the difference."""
+        major, minor, patch = version
+        fixed = self.since.get((major, minor))
+        return (major, minor) < max(self.since) if fixed is None else patch < fixed
+
+
+def _replace(function: Callable[..., Any], by: Callable[..., Any]) -> tuple[Replacement, ...]:
+    return (Replacement(function.__module__, function.__name__, by),)
+
+
+def _puts_first(refusals: tuple[str, ...], alone: bool) -> str:
+    order = (LEASE_NOT_FOUND, KEY_NOT_FOUND) if alone else ()
+    of_ranges = (COMPACTED, FUTURE_REVISION)
+    return next(iter(sorted(refusals, key=lambda why: (why in of_ranges, *_rank(why, order)))), "")
+
+
+def _rank(why: str, order: tuple[str, ...]) -> tuple[int, ...]:
+    return (order.index(why),) if why in order else ()
+
+
+def _with_bare_puts(txn: Txn) -> tuple[Operation, ...]:
+    inside = (*txn.success, *txn.failure)
+    return tuple(Put(each.key, "") if isinstance(each, Put) else each for each in inside)
+
+
+def _without_nested_txns(operations: tuple[Operation, ...]) -> tuple[Operation, ...]:
+    return tuple(each for each in operations if not isinstance(each, Txn))
+
+
+DIFFERENCES = (
+    ReleaseDifference(
+        "A watch that starts at the compaction revision misses the delete events of that revision.",
+        "etcd issue 19179; CHANGELOG-3.5, v3.5.18",
+        {(3, 4): 36, (3, 5): 18, (3, 6): 0},
+        E13.replaces,
+    ),
+    ReleaseDifference(
+        "A watch with a negative start revision is created, then cancelled as compacted.",
+        "etcd pull request 20709; CHANGELOG-3.5, v3.5.24",
+        {(3, 5): 24, (3, 6): 6},
+        _replace(refuses_to_start, lambda start_revision: False),
+    ),
+    ReleaseDifference(
+        "A progress request gets a response even if a watch starts at a future revision.",
+        "etcd pull request 20290; CHANGELOG-3.5, v3.5.22",
+        {(3, 5): 22, (3, 6): 1},
+        _replace(
+            is_told_of_progress,
+            lambda watches, revision: bool(watches) and not any(w.is_cancelled for w in watches),
+        ),
+    ),
+    ReleaseDifference(
+        "A progress request gets a response at once, even if watches still have events to send.",
+        "etcd issue 15220; CHANGELOG-3.5, v3.5.8",
+        {(3, 4): 25, (3, 5): 8, (3, 6): 0},
+        _replace(is_told_of_progress, lambda watches, revision: True),
+    ),
+    ReleaseDifference(
+        "RoleGet for the root role returns only the permissions that were explicitly granted.",
+        "etcd server/auth/store.go (RoleGet) of 3.5 and of 3.6",
+        {(3, 6): 0},
+        _replace(told_of_role, lambda name, held: held),
+    ),
+    ReleaseDifference(
+        "A transaction validates all puts before any range, and a standalone put validates its "
+        "lease before its key.",
+        "etcd server/etcdserver/apply.go of release 3.5; server/etcdserver/txn of 3.6",
+        {(3, 6): 0},
+        _replace(first_refusal, _puts_first),
+    ),
+    ReleaseDifference(
+        "HashKV fails at exactly the compaction revision.",
+        "etcd server/storage/mvcc/kvstore.go (hashByRev) of 3.5 and of 3.6",
+        {(3, 6): 0},
+        _replace(is_too_old_to_hash, lambda revision, compacted: revision <= compacted),
+    ),
+    ReleaseDifference(
+        "A put in a transaction skips the permission checks for its lease and for prev_kv.",
+        "etcd pull request 21677; CHANGELOG-3.5, v3.5.30",
+        {(3, 4): 44, (3, 5): 30, (3, 6): 11},
+        _replace(checked_operations, _with_bare_puts),
+    ),
+    ReleaseDifference(
+        "A nested transaction skips all permission checks.",
+        "CVE-2026-33343; CHANGELOG-3.5, v3.5.28",
+        {(3, 4): 42, (3, 5): 28, (3, 6): 9},
+        _replace(checked_operations, lambda txn: _without_nested_txns(_with_bare_puts(txn))),
+    ),
+    ReleaseDifference(
+        "A nested transaction does not count against the quota, and can write during a NOSPACE "
+        "alarm.",
+        "etcd pull request 22167; CHANGELOG-3.5, v3.5.33",
+        {(3, 5): 33, (3, 6): 14},
+        _replace(
+            cost_of_branch, lambda operations: sum(map(cost, _without_nested_txns(operations)))
+        ),
+    ),
+    ReleaseDifference(
+        "Read permission on one key allows a watch on all keys from that key onwards.",
+        "GHSA-xg4h-6gfc-h4m8; CHANGELOG-3.5, v3.5.33",
+        {(3, 5): 33, (3, 6): 14},
+        _replace(watched_range, lambda key, end: Range(key, "" if end == TO_THE_END else end)),
+    ),
+    ReleaseDifference(
+        "A denied watch is cancelled with the requested watch ID, and the reason is always "
+        "permission denied, even for an invalid token.",
+        "etcd server/etcdserver/api/v3rpc/watch.go (InvalidWatchID)",
+        {(3, 4): 22, (3, 5): 6},
+        _replace(id_when_denied, lambda asked_for: asked_for)
+        + _replace(reason_when_denied, lambda error: reason_when_denied(PERMISSION_DENIED)),
+    ),
+    ReleaseDifference(
+        "A learner is listed as a voter after its peer URLs are updated.",
+        "etcd pull request 21737; CHANGELOG-3.5, v3.5.31",
+        {(3, 5): 31, (3, 6): 12},
+        _replace(updated, lambda peer, urls: Peer(peer.id, urls)),
+    ),
+    ReleaseDifference(
+        "An alarm response has no revision in its header.",
+        "etcd server/etcdserver/api/v3rpc/maintenance.go (Alarm) of 3.4 and of 3.5",
+        {(3, 5): 0},
+        _replace(alarm_reply, lambda revision, told: AlarmReply(0, told)),
+    ),
+)
+"""All known differences."""
+
+NEWEST_FULLY_TESTED: Version = (3, 5, 1)
+"""The newest release that receives every kind of request. Later ones receive fewer."""
+
+_UNTRANSLATED = {
+    PERMISSION_DENIED: "auth: permission denied",
+    EMPTY_USER: "auth: user name is empty",
+    INVALID_TOKEN: "auth: invalid auth token",
+}
+
+
+def error_in_release(version: Version, request: Request, error: str) -> tuple[str, str]:
+    """Return the error message and gRPC code with which a release rejects the request.
+
+    Before 3.6 the maintenance service passes on the auth store's error without a code.
+    """
+    if version < (3, 6, 0) and isinstance(request, HashKV | Defragment) and error in _UNTRANSLATED:
+        return _UNTRANSLATED[error], "UNKNOWN"
+    return error, GRPC_CODES[error]
+
+
+def is_skipped(version: Version, step: Step, store: Store, user: str) -> bool:
+    """Return whether this user's step is not sent to this release (see the module docstring)."""
+    auth = store.auth
+    if isinstance(step, AuthStatus) and version < (3, 5, 0):
+        return True
+    is_compacted = isinstance(step, HashKV) and 0 < step.revision <= store.compact_revision
+    if is_compacted and version > NEWEST_FULLY_TESTED:
+        return True  # a compaction stores its hash, and the model does not
+    is_root = not auth.enabled or (user in auth.sessions and ROOT in auth.users[user])
+    is_unknown = version > NEWEST_FULLY_TESTED and not isinstance(step, Operation | AuthRequest)
+    return not is_root and (is_unknown or _has_inverted_range(step))
+
+
+def _has_inverted_range(step: Any) -> bool:
+    """Return whether the step has an inverted range.
+
+    Whether such a range is permitted depends on the shape of etcd's interval tree.
+    """
+    if isinstance(step, Txn):
+        return any(map(_has_inverted_range, (*step.compares, *step.success, *step.failure)))
+    return getattr(step, "range_end", "") not in ("", TO_THE_END) and step.range_end <= step.key
+
+
+def parse_version(text: str) -> Version:
+    """Parse a version such as ``3.5.1`` or ``3.6.0-rc.1``. Raises ``BadInput`` if it is
+    malformed.
+    """
+    numbers = text.split("-")[0].split(".")
+    if len(numbers) != 3 or not all(each.isdecimal() for each in numbers):
+        raise BadInput(f"etcd reports version {text!r}; expected a version such as 3.5.1")
+    major, minor, patch = map(int, numbers)
+    return major, minor, patch
+
+
+@contextmanager
+def emulate_release(version: str) -> Iterator[tuple[ReleaseDifference, ...]]:
+    """Make the model behave like this release within the block. Yields the differences applied."""
+    found = tuple(each for each in DIFFERENCES if each.is_in(parse_version(version)))
+    replaces = tuple(one for each in found for one in each.replaces)
+    release = Defect(
+        id="", name="", title=version, source="", model="etcd", breaks=(), replaces=replaces
+    )
+    with put_back(release):
+        yield found

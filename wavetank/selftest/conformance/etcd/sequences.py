@@ -1,0 +1,293 @@
+"""Hypothesis strategies for random etcd requests of every kind and option, including invalid ones.
+
+There are few keys and few revisions, so that requests interact. Revisions are relative to the start
+of the sequence, when the store is at revision 1. :func:`shift_revisions` shifts them to those of a
+real store.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import combinations, product
+from typing import Any
+
+from attrs import NOTHING, evolve, fields
+from hypothesis import strategies as st
+
+from wavetank.model.etcd.lease_requests import (
+    LeaseGrant,
+    LeaseKeepAlive,
+    LeaseLeases,
+    LeaseRevoke,
+    LeaseTimeToLive,
+)
+from wavetank.model.etcd.leases import TTL_MOST
+from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE
+from wavetank.model.etcd.requests import (
+    ORDERS,
+    RELATIONS,
+    SORTED_BY,
+    TARGETS,
+    Compact,
+    Compare,
+    DeleteRange,
+    Operation,
+    Put,
+    Range,
+    Txn,
+)
+from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate, WatchProgress
+from wavetank.selftest.conformance.etcd.admin_sequences import (
+    AUTH_REQUESTS,
+    ENABLE_AUTH_STEPS,
+    LOGINS,
+    MAINTENANCE_REQUESTS,
+    MEMBER_REQUESTS,
+    alarm_requests,
+)
+
+KEYS = ("a", "b", "ab", "c", "b\0", "é")
+"""The keys that are written. The order of ties in a sorted range is known for at most six keys."""
+
+ENDS = ("", "c", "\0", "b", "a", "d")
+VALUES = ("1", "2", "", "10")
+LEASES = (1, 2, 3)
+REVISIONS = (1, 2, 3, 4, 5, 6, 8, 10, 15, 20, -1, 100)
+BOUNDS = (1, 2, 3, 4, 6, 9)
+
+Options = Mapping[str, tuple[Any, ...]]
+
+_RANGE_OPTIONS: Options = {
+    "revision": REVISIONS,
+    "limit": (1, 2, 3),
+    "order": ORDERS[1:],
+    "sorted_by": SORTED_BY[1:],
+    "serializable": (True,),
+    "keys_only": (True,),
+    "count_only": (True,),
+    "min_mod_revision": BOUNDS,
+    "max_mod_revision": BOUNDS,
+    "min_create_revision": BOUNDS,
+    "max_create_revision": BOUNDS,
+}
+_PUT_OPTIONS: Options = {
+    "lease": LEASES,
+    "prev_kv": (True,),
+    "ignore_lease": (True,),
+    "ignore_value": (True,),
+}
+_WATCH_OPTIONS: Options = {
+    "start_revision": (1, 2, 3, 5, 8, 12, 30, -1),
+    "prev_kv": (True,),
+    "filters": (("put",), ("delete",), ("put", "delete")),
+    "watch_id": (1, 5),
+}
+
+
+def _option_combinations(options: Options, most: int) -> tuple[dict[str, Any], ...]:
+    """Return every combination of at most ``most`` of these options, smaller combinations first."""
+    names = (each for count in range(most + 1) for each in combinations(options, count))
+    return tuple(
+        dict(zip(chosen, values, strict=True))
+        for chosen in names
+        for values in product(*(options[name] for name in chosen))
+    )
+
+
+def _puts() -> Iterator[Put]:
+    """Yield the puts. With ``ignore_value``, only two of the values are used."""
+    for options, key, value in product(_option_combinations(_PUT_OPTIONS, 4), KEYS, VALUES):
+        if not options.get("ignore_value") or value in ("", "10"):
+            yield Put(key, value, **options)
+
+
+def _compares() -> Iterator[Compare]:
+    for target, end, relation, key in product(TARGETS, ENDS, RELATIONS, KEYS):
+        for value in _operands(target):
+            yield Compare(key, target, value, relation, end)
+
+
+def _operands(target: str) -> Sequence[Any]:
+    if target == "value":
+        return VALUES
+    if target == "lease":
+        return (0, *LEASES)
+    return (0, *REVISIONS[:8]) if target.endswith("revision") else range(4)
+
+
+_plain_puts = st.sampled_from([Put(key, value) for value in VALUES for key in KEYS])
+_any_puts = st.sampled_from(tuple(_puts()))
+_gets = st.sampled_from([Range(key) for key in KEYS])
+_ranges = st.builds(
+    lambda keys, options: Range(*keys, **options),
+    st.sampled_from([(key, end) for end in ENDS for key in KEYS]),
+    st.sampled_from(_option_combinations(_RANGE_OPTIONS, 3)),
+)
+_deletes = st.sampled_from(
+    [DeleteRange(key, end, told) for told in (False, True) for end in ENDS for key in KEYS]
+)
+_without_keys = st.sampled_from(
+    [Range(""), Put("", "1"), DeleteRange(""), Txn((Compare("", "version", 0),))]
+)
+_operations: st.SearchStrategy[Operation] = st.one_of(
+    _plain_puts, _gets, _any_puts, _deletes, _ranges
+)
+
+
+def _txns(operations: st.SearchStrategy[Operation]) -> st.SearchStrategy[Txn]:
+    some = st.lists(operations, max_size=4).map(tuple)
+    compares = st.lists(st.sampled_from(tuple(_compares())), max_size=2).map(tuple)
+    return st.builds(Txn, compares, some, some)
+
+
+_plain_txns = _txns(_operations)
+_nested_txns = _txns(st.one_of(_operations, _txns(st.one_of(_operations, _plain_txns))))
+_lease_requests = st.sampled_from(
+    [
+        *(LeaseGrant(ttl, lease) for ttl in (60, 600) for lease in (*LEASES, 0)),
+        *(LeaseRevoke(lease) for lease in LEASES),
+        *(LeaseTimeToLive(lease, keys) for keys in (True, False) for lease in LEASES),
+        *(LeaseKeepAlive(lease) for lease in LEASES),
+        LeaseLeases(),
+        *(LeaseGrant(ttl, 1) for ttl in (0, -1, TTL_MOST + 1)),
+        LeaseRevoke(0),
+        LeaseTimeToLive(0),
+        LeaseKeepAlive(0),
+    ]
+)
+_watch_requests = st.sampled_from(
+    [
+        *(
+            WatchCreate(key, end, **options)
+            for options in _option_combinations(_WATCH_OPTIONS, 4)
+            for key, end in product((*KEYS, ""), ENDS)
+        ),
+        *(WatchCancel(number) for number in range(5) for _ in range(500)),
+        *(WatchProgress() for _ in range(500)),
+    ]
+)
+
+LENGTH = 40
+"""Maximum number of requests in a sequence, besides those that enable authentication."""
+
+_KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
+    "put": (5, _plain_puts),
+    "any put": (7, _any_puts),
+    "delete": (4, _deletes),
+    "get": (2, _gets),
+    "range": (12, _ranges),
+    "transaction": (9, _plain_txns),
+    "nested transaction": (3, _nested_txns),
+    "lease": (6, _lease_requests),
+    "compaction": (2, st.sampled_from([Compact(revision) for revision in REVISIONS])),
+    "without a key": (1, _without_keys),
+    "watch": (1, _watch_requests),
+    "auth": (2, AUTH_REQUESTS),
+    "server": (3, MAINTENANCE_REQUESTS),
+    "members": (0, MEMBER_REQUESTS),
+    "login": (0, LOGINS),
+    NOSPACE: (0, alarm_requests(NOSPACE)),
+    CORRUPT: (0, alarm_requests(CORRUPT)),
+}
+"""The kinds of request in a sequence, each with its weight."""
+
+_THEMES: tuple[Mapping[str, int], ...] = (
+    *({},) * 4,
+    *({"login": 6, "auth": 16, "members": 2, "watch": 2},) * 2,
+    {"members": 30},
+    {NOSPACE: 12},
+    {CORRUPT: 12},
+)
+"""Weight overrides, of which a sequence uses one. Before 3.6 an alarm makes etcd forget permissions
+and alarms of the other kind (etcd pull request 22386), so no theme combines two of these.
+"""
+
+_kinds = [
+    st.sampled_from(
+        [kind for kind, (often, _) in _KINDS.items() for _ in range(theme.get(kind, often))]
+    )
+    for theme in _THEMES
+]
+
+
+@st.composite
+def sequences(draw: st.DrawFn) -> list[Any]:
+    """Generate a sequence of about :data:`LENGTH` requests."""
+    theme = draw(st.sampled_from(range(len(_THEMES))))
+    drawn: list[Any] = draw(ENABLE_AUTH_STEPS) if "login" in _THEMES[theme] else []
+    drawn += [draw(_KINDS[draw(_kinds[theme])][1]) for _ in range(LENGTH)]
+    return [each for each in drawn if not may_crash_etcd(each)]
+
+
+def shrink_candidates(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
+    """Yield shrink candidates: without some steps, large chunks first; then with one step
+    simplified.
+    """
+    size = len(steps)
+    while size:
+        yield from ((*steps[:at], *steps[at + size :]) for at in range(0, len(steps), size))
+        size //= 2
+    for at, step in enumerate(steps):
+        yield from ((*steps[:at], plain, *steps[at + 1 :]) for plain in _simplify_step(step))
+
+
+def _simplify_step(step: Any) -> Iterator[Any]:
+    """Yield simpler steps: an operation instead of its transaction, fewer operations, or one option
+    less.
+    """
+    if isinstance(step, Txn):
+        yield from (*step.success, *step.failure)
+    for each in fields(type(step)):
+        held = getattr(step, each.name)
+        if isinstance(step, Txn):
+            yield from (evolve(step, **{each.name: fewer}) for fewer in shrink_candidates(held))
+        elif each.default not in (NOTHING, held):
+            yield evolve(step, **{each.name: each.default})
+
+
+def may_crash_etcd(request: Any) -> bool:
+    """Return whether a real etcd may panic when it applies this (etcd issues 22376 and 22445).
+
+    A put with ``ignore_value`` or ``ignore_lease`` does not expect the same transaction to have
+    deleted its key. etcd rejects such a transaction, except if the deletion extends to the end of
+    the key space.
+    """
+    done = list(_operations_of(request))
+    to_the_end = any(isinstance(each, DeleteRange) and each.range_end == "\0" for each in done)
+    return to_the_end and any(
+        isinstance(each, Put) and (each.ignore_value or each.ignore_lease) for each in done
+    )
+
+
+def _operations_of(request: Any) -> Iterator[Any]:
+    if isinstance(request, Txn):
+        for each in (*request.success, *request.failure):
+            yield from _operations_of(each)
+    else:
+        yield request
+
+
+_REVISION_FIELDS = (
+    "revision",
+    "start_revision",
+    "min_mod_revision",
+    "max_mod_revision",
+    "min_create_revision",
+    "max_create_revision",
+)
+
+
+def shift_revisions(request: Any, steps: int) -> Any:
+    """Return the request with its revisions increased by ``steps``. Values of 0 or less are
+    unchanged.
+    """
+    if isinstance(request, Txn):
+        lists = (request.compares, request.success, request.failure)
+        return Txn(*(tuple([shift_revisions(each, steps) for each in some]) for some in lists))
+    if isinstance(request, Compare):
+        if request.target.endswith("revision") and request.value > 0:
+            return evolve(request, value=request.value + steps)
+        return request
+    revisions = {name: getattr(request, name, 0) for name in _REVISION_FIELDS}
+    changes = {name: revision + steps for name, revision in revisions.items() if revision > 0}
+    return evolve(request, **changes) if changes else request

@@ -1,0 +1,181 @@
+"""Compares the responses on a real etcd's watch stream with those that the model predicts.
+
+A real watch may be slow, and may batch several revisions in one response. Only the final content
+and order of each watch's output are compared.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from attrs import evolve
+
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.watch_stream import (
+    NO_WATCH,
+    WatchCreate,
+    WatchedEvent,
+    WatchProgress,
+    WatchRequest,
+    WatchResponse,
+    WatchStream,
+)
+
+if TYPE_CHECKING:
+    from wavetank.programs.etcd.client import EtcdClient, WatchStreamClient
+
+RESPONSE_TIMEOUT = 1.0
+"""Seconds to wait for an expected response before it counts as missing."""
+
+CATCH_UP_SECONDS = 0.15
+"""Seconds between checks that a watch from the past has caught up (``syncWatchersLoop``: 0.1)."""
+
+WatchOutput = WatchedEvent | WatchResponse
+"""One item of a watch's output: an event, or a response such as created or cancelled."""
+
+
+class ModelWatches:
+    """The model's watch stream. ``told`` has each watch's output so far."""
+
+    def __init__(self) -> None:
+        self._stream: WatchStream | None = None
+        self.told: dict[int, list[WatchOutput]] = defaultdict(list)
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        """The first key of each open watch."""
+        watches = () if self._stream is None else self._stream.watches.values()
+        return tuple([opened.watch.key for opened in watches])
+
+    def ask(self, request: WatchRequest, store: Store, user: str) -> None:
+        """Send a request on the stream. The stream belongs to the first user who sends one."""
+        self._stream, response = (self._stream or WatchStream(user=user)).ask(request, store)
+        self._note(() if response is None else (response,))
+        self.moved_on(store)
+
+    def moved_on(self, store: Store) -> None:
+        """Collect the watches' responses after the store has changed."""
+        if self._stream is not None:
+            self._stream, responses = self._stream.tell(store)
+            self._note(responses)
+
+    def waited(self, store: Store) -> None:
+        """Collect the watches' responses after progress notification intervals have passed."""
+        self.moved_on(store)
+        if self._stream is not None:
+            self._stream, responses = self._stream.after_interval(store)
+            self._note(responses)
+
+    def _note(self, responses: Iterable[WatchResponse]) -> None:
+        for response in responses:
+            self.told[response.watch_id].extend(_split_response(response))
+
+
+class WatchComparison:
+    """The watches of one sequence: the model's (``expected``) and the real output (``heard``)."""
+
+    def __init__(self, client: EtcdClient) -> None:
+        self._client = client
+        self._real: WatchStreamClient | None = None
+        self.expected = ModelWatches()
+        self.heard: dict[int, list[WatchOutput]] = defaultdict(list)
+        self._synced_at = 0.0
+        self._token = ""
+
+    @property
+    def has_another_token(self) -> bool:
+        """Whether the stream was opened with a token that the client no longer uses."""
+        return self._real is not None and self._token != self._client.token
+
+    def waited(self, store: Store) -> str:
+        """Compare after progress notification intervals have passed. Returns as :meth:`say`
+        does.
+        """
+        self.expected.waited(store)
+        return self.settled()
+
+    def _note(self, response: WatchResponse) -> None:
+        """Record a real response. Repeated progress notifications depend on timing and count
+        once.
+        """
+        heard = self.heard[response.watch_id]
+        is_progress = response == WatchResponse(response.watch_id, revision=response.revision)
+        if not (is_progress and response.watch_id != NO_WATCH and heard[-1:] == [response]):
+            heard.extend(_split_response(response))
+
+    def say(self, request: WatchRequest, store: Store, user: str) -> str:
+        """Send a request on both streams. Return a description of the difference, or ""."""
+        if self._real is None:
+            self._real = self._client.watches()
+            self._token = self._client.token
+        if isinstance(request, WatchProgress):
+            self._await_catch_up()
+        if isinstance(request, WatchCreate) and request.start_revision:
+            self._synced_at = time.monotonic() + CATCH_UP_SECONDS
+        self.expected.ask(request, store, user)
+        self._real.say(request)
+        return self.settled()
+
+    def _await_catch_up(self) -> None:
+        """Wait for watches from past revisions, which catch up silently if they have no events."""
+        if not self._synced_at:
+            return
+        time.sleep(max(0.0, self._synced_at - time.monotonic()))
+        self._synced_at = waited = 0.0
+        while waited < RESPONSE_TIMEOUT and self._client.has_slow_watchers():
+            time.sleep(CATCH_UP_SECONDS)
+            waited += CATCH_UP_SECONDS
+
+    def _is_behind(self) -> bool:
+        """Return whether predicted responses are missing, and all others have matched."""
+        pairs = [(self.heard[watch], each) for watch, each in self.expected.told.items()]
+        is_short = any(len(actual) < len(expected) for actual, expected in pairs)
+        return is_short and all(
+            received == expected[: len(received)] for received, expected in pairs
+        )
+
+    def settled(self, before_compaction: bool = False) -> str:
+        """Wait for the responses that the model predicts. Return the difference, or ""."""
+        if self._real is None:
+            return ""
+        if before_compaction:
+            self._await_catch_up()
+        while self._is_behind():
+            response = self._real.hear(RESPONSE_TIMEOUT)
+            if response is None:
+                break
+            self._note(response)
+        while (response := self._real.hear(0)) is not None:
+            self._note(response)
+        for number in sorted({*self.heard, *self.expected.told}):
+            heard, expected = self.heard[number], self.expected.told[number]
+            if heard != expected:
+                return _format_difference(number, heard, expected)
+        return ""
+
+    def close(self) -> None:
+        """Close the real stream."""
+        if self._real is not None:
+            self._real.close()
+
+
+def _split_response(response: WatchResponse) -> Iterable[WatchOutput]:
+    if response.events:
+        yield from response.events
+    rest = evolve(response, events=())
+    if not response.events or rest != WatchResponse(response.watch_id):
+        yield rest
+
+
+def _format_difference(number: int, heard: list[WatchOutput], expected: list[WatchOutput]) -> str:
+    index = next(
+        (n for n, pair in enumerate(zip(heard, expected, strict=False)) if pair[0] != pair[1]),
+        min(len(heard), len(expected)),
+    )
+    real = heard[index] if index < len(heard) else "no further response"
+    modelled = expected[index] if index < len(expected) else "no further response"
+    where = f"watch {number}, response {index + 1}"
+    return f"{where}: {real!s:.400}; the model: {modelled!s:.400}"

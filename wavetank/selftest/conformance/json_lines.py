@@ -1,0 +1,64 @@
+"""Reading and writing recordings as JSON Lines files, plain or gzipped."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import zlib
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+
+SUFFIXES = (".jsonl", ".jsonl.gz")
+"""File name endings of recordings."""
+
+
+def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
+    """Yield the line number and the parsed data of each non-empty line.
+
+    ``a_line`` describes what a line should contain, for the error message. Raises :class:`BadInput`
+    with the file and line.
+    """
+    try:
+        data = path.read_bytes()
+        text = (gzip.decompress(data) if data[:2] == b"\x1f\x8b" else data).decode("utf-8-sig")
+    except OSError as error:
+        raise BadInput(f"{path}: {error.strerror or error}") from None
+    except (EOFError, UnicodeDecodeError, zlib.error):
+        raise BadInput(f"{path}: expected JSON Lines in UTF-8, plain or gzipped") from None
+    lines = text.splitlines()
+    if not any(map(str.strip, lines)):
+        raise BadInput(f"{path}: the file is empty; expected {a_line} per line")
+    for number, line in enumerate(lines, 1):
+        if line.strip():
+            try:
+                yield number, json.loads(line)
+            except (ValueError, RecursionError) as error:
+                raise BadInput(f"{path}:{number}: invalid JSON: {error}") from None
+
+
+@contextmanager
+def new_recording(path: Path | None) -> Iterator[list[Any]]:
+    """Yield a list whose items are written as the lines of a new file, even after an interrupt.
+
+    Nothing is written if ``path`` is None or the list stays empty. Raises :class:`BadInput` before
+    the block runs if the file exists or cannot be created.
+    """
+    lines: list[Any] = []
+    if path is None:
+        yield lines
+        return
+    try:
+        path.touch(exist_ok=False)
+    except OSError as error:
+        raise BadInput(f"{path}: {error.strerror}; expected the name of a new file") from None
+    try:
+        yield lines
+    finally:
+        data = "".join(f"{json.dumps(each)}\n" for each in lines).encode()
+        path.write_bytes(gzip.compress(data, mtime=0) if path.suffix == ".gz" else data)
+        if not lines:
+            path.unlink()

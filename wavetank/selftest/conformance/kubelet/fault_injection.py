@@ -1,0 +1,102 @@
+"""Replays kubelet scenarios with injected faults: failed and slow requests, and a stale cache.
+
+No recording gives the expected result, so only the invariants are checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite
+from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Send
+from wavetank.model.kubelet.kubelet import HEARTBEAT
+from wavetank.selftest.conformance.kubelet.replay import (
+    KubeletReplay,
+    first_unknown_difference,
+    layer,
+    replay_modes,
+)
+from wavetank.selftest.conformance.kubelet.scenarios import read_scenarios
+
+FAILURE_RATE, DELAY_RATE, STALE_CACHE_RATE = 0.25, 0.2, 0.3
+"""Probabilities that a request fails, that it is postponed, and that the kubelet continues before
+its cache has seen the result.
+"""
+
+RACY_SCENARIOS = (
+    "again-label-is-gone again-label-stays again-never-seen claims-two deadline-never-begun "
+    "env-and-forced env-comes-late files-follow-when-touched gates-one room-labels "
+    "room-refused-and-deleted short-and-disturbed short-by-a-leak static-mirror-deleted stop-held"
+)
+"""The scenarios in which something happens while the kubelet may be waiting for a response."""
+
+SEEDS = 5
+"""Number of seeds with which each scenario is replayed in mutation testing."""
+
+MAX_REQUESTS = 12
+"""Maximum number of requests within one second."""
+
+
+class _FaultyReplay(KubeletReplay):
+    def __init__(self, story: Any, driven: bool, seed: int) -> None:
+        super().__init__(story, driven)
+        self._random = Random(f"{story['name']} {seed}")
+
+    def work(self) -> None:
+        if self._random.random() < STALE_CACHE_RATE:  # the heartbeat overtakes the waiting requests
+            for informer in self.plane.streams:
+                while self.take(Receive(informer)):
+                    pass
+            self.take(Reconcile(self.kubelet, HEARTBEAT))
+        for _ in range(MAX_REQUESTS):
+            request, luck = self._next_request(), self._random.random()
+            if request is None or luck < DELAY_RATE:
+                return
+            fate = (
+                self._random.choice((RefuseWrite, LoseAnswer)) if luck > 1 - FAILURE_RATE else Send
+            )
+            self.take(fate(request.process, request.key))
+            if self._random.random() < STALE_CACHE_RATE:
+                for key in (HEARTBEAT, *self.plane.processes[self.kubelet].queue):
+                    self.take(Reconcile(self.kubelet, str(key)))
+
+    def _next_request(self) -> Send | None:
+        """Run the kubelet until it is about to send a request, and return that request."""
+        if layer().why_not(self.plane, CatchUp(self.kubelet)) is None:
+            for small, step in layer().transitions(self.plane, CatchUp(self.kubelet)):
+                if isinstance(small, Send):
+                    return small
+                self.go(small, step)
+        return None
+
+    def look(self) -> None:
+        pass
+
+
+def find_violation_under_faults(story: Any, driven: bool, seed: int) -> str:
+    """Replay the scenario with faults. Return the first invariant violation, or ""."""
+    life = _FaultyReplay(story, driven, seed)
+    life.live()
+    return "".join(f"{story['name']}: {each}" for each in life.broken[:1])
+
+
+def _replay_with_and_without_faults(story: Any, driven: bool) -> str:
+    found = (find_violation_under_faults(story, driven, seed) for seed in range(SEEDS))
+    return first_unknown_difference(story, driven) or next(filter(None, found), "")
+
+
+def build_trials(path: Path) -> list[Callable[[], str]]:
+    """Return the trials for mutation testing: every scenario as recorded, then some with faults."""
+    ways = [(story, driven) for story in read_scenarios(path) for driven in replay_modes(story)]
+    return [
+        *(partial(first_unknown_difference, *each) for each in ways),
+        *(
+            partial(_replay_with_and_without_faults, story, driven)
+            for story, driven in ways
+            if story["name"] in RACY_SCENARIOS.split()
+        ),
+    ]

@@ -1,0 +1,224 @@
+"""Records scenarios on real kubelets, many concurrently.
+
+There is an API server and no controller. Scenarios that do not configure their node share one.
+Everything runs in a child process in its own Linux namespaces (``real_node.py``). The child reads
+the scenarios from standard input and prints each recording when it is complete.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Generator, Iterator, Sequence
+from contextlib import ExitStack, closing, suppress
+from http.client import HTTPException
+from itertools import pairwise
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from threading import Thread
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.processes import Process
+from wavetank.selftest.conformance.kubelet.cri import read_service_descriptors, serve_cri
+from wavetank.selftest.conformance.kubelet.real_node import (
+    SANDBOX_SCRIPT,
+    UNSHARE_COMMAND,
+    RealNode,
+)
+from wavetank.selftest.conformance.kubelet.scenarios import (
+    SETUP_MOVES,
+    SHARED_NODE,
+    VOLUME_PREFIX,
+    kinds_in,
+    request_of,
+)
+from wavetank.selftest.conformance.kubernetes.record.real_server import (
+    TIMEOUT_SECONDS,
+    RealApiServer,
+    require_programs,
+    run_api_server,
+)
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON
+from wavetank.selftest.conformance.recorder import Script, run_scripts
+
+START_INTERVAL = 6
+"""Seconds between the starts of two scenarios."""
+
+MAX_STALL_SECONDS, ATTEMPTS = 2, 3
+"""Seconds for which a busy machine may stall the recorder before a scenario is recorded again, and
+the maximum number of attempts.
+"""
+
+TICK = 0.25
+"""Seconds between two observations of the containers."""
+
+
+def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, None, None]:
+    """Yield each scenario with its observations (``seen``) when it ends. Raises ``BadInput``."""
+    require_programs(folder, "kube-apiserver", "kubelet")
+    read_service_descriptors(folder / "kubelet")
+    if not all(map(shutil.which, ("unshare", "ip"))) or not Path("/sys/fs/cgroup/memory").is_dir():
+        raise BadInput("--record needs Linux with cgroups v1, and the unshare and ip commands")
+    for attempt in range(1, ATTEMPTS + 1):
+        disturbed = set()
+        for story in _record_in_child(folder, stories) if stories else ():
+            if (
+                story["stalled"] > max(MAX_STALL_SECONDS, story["seconds"] / 60)
+                and attempt < ATTEMPTS
+            ):
+                disturbed.add(story["name"])
+            else:
+                yield story
+        stories = [each for each in stories if each["name"] in disturbed]
+
+
+def _record_in_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
+    inside = [sys.executable, "-m", __name__, str(folder.resolve())]
+    command = [*UNSHARE_COMMAND, "sh", "-ec", SANDBOX_SCRIPT, "sh", "env", "TMPDIR=/run", *inside]
+    with TemporaryDirectory(prefix="wavetank-kubelet-") as scratch:
+        (given := Path(scratch, "stories")).write_text(json.dumps(stories))
+        log = Path(scratch, "log")
+        with (
+            given.open("rb") as stdin,
+            Process(
+                "the kubelet recorder",
+                command,
+                log,
+                stdin=stdin,
+                stdout=subprocess.PIPE,
+                start_new_session=True,
+            ) as child,
+        ):
+            yield from map(json.loads, child.stdout)
+            child.wait()
+
+
+class _Recorder:
+    """Records scenarios in one cluster. ``command`` starts a kubelet of that cluster."""
+
+    def __init__(self, server: RealApiServer, stories: Sequence[Any], command: list[str]) -> None:
+        self._server = server
+        self._stories = sorted(stories, key=lambda each: -each["seconds"])
+        self._seen: dict[str, list[Any]] = {each["name"]: [] for each in stories}
+        self._last: dict[tuple[str, str], Any] = {}
+        self._looks: list[float] = []
+        self._ready: set[str] = set()
+        self._busy: dict[str, RealNode] = {}
+        self.nodes = {
+            name: RealNode(name, [each for each in stories if each["node"] == name], command)
+            for name in {each["node"] for each in stories}
+        }
+
+    def recordings(self) -> Iterator[Any]:
+        for kind in ("Pod", "Node", "Lease"):
+            Thread(target=self._watch, args=(kind,), daemon=True).start()
+        for move in SETUP_MOVES:
+            self._send(*request_of(self._stories[0], move))
+        now = time.time()
+        scripts = [
+            (now + place * START_INTERVAL, self._record(story))
+            for place, story in enumerate(self._stories)
+        ]
+        yield from filter(None, run_scripts([(now, self._observe_containers()), *scripts]))
+
+    def _record(self, story: Any) -> Script:
+        name, node = story["name"], self.nodes[story["node"]]
+        self._send("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
+        if node.name not in self._busy:
+            self._busy[node.name] = node
+            node.start()
+        patience = time.time() + TIMEOUT_SECONDS
+        while node.name not in self._ready:
+            node.kubelet.check_running()
+            if time.time() > patience:
+                raise node.kubelet.error(f"is not ready after {TIMEOUT_SECONDS} s")
+            yield time.time() + TICK
+        begins, uid = int(time.time()) + 2, ""
+        for second, *move in story["moves"]:
+            yield begins + second
+            if len(move) == 1:
+                getattr(node, move[0])()
+                continue
+            code, answer = self._send(*request_of(story, move, VOLUME_PREFIX, uid))
+            uid = answer["metadata"].get("uid", "")
+            if code in (400, 403, 422):
+                raise BadInput(f"{name}: {answer['message']}")
+        yield begins + story["seconds"]
+        seen = [[round(when - begins, 1), *what] for when, *what in self._seen.pop(name)]
+        seen = [each for each in seen if each[1].startswith(("Container", *kinds_in(story)))]
+        if node.name != SHARED_NODE:
+            self._busy.pop(node.name).lose_power()
+        self._send("DELETE", f"/api/v1/namespaces/{name}/pods", {"gracePeriodSeconds": 0})
+        looks = pairwise((*self._looks, time.time()))
+        stalled = max(after - before for before, after in looks if after > begins)
+        about = {"release": self._server.release, "begins": begins, "stalled": round(stalled, 1)}
+        return story | about | {"seen": seen}
+
+    def _send(self, method: str, path: str, body: Any, type: str = JSON) -> tuple[int, Any]:
+        with closing(self._server.connect()) as connection:  # the server closes idle connections
+            headers = self._server.headers | {"Content-Type": type}
+            connection.request(method, path, json.dumps(body), headers)
+            response = connection.getresponse()
+            return response.status, json.load(response)
+
+    def _observe_containers(self) -> Script:
+        while self._seen:
+            self._looks.append(time.time())
+            now = {key: None for key in list(self._last) if key[1].startswith("Container")}
+            for node in self._busy.values():
+                node.live()
+                now |= {(story, f"Container {name}"): has for story, name, has in node.running()}
+            for (story, what), has in now.items():
+                self._note(story, what, has)
+            yield time.time() + TICK
+
+    def _watch(self, kind: str) -> None:
+        connection = self._server.connect()
+        connection.timeout = None
+        group = "apis/coordination.k8s.io" if kind == "Lease" else "api"
+        path = f"/{group}/v1/{kind.lower()}s?watch=true&resourceVersion=0"
+        connection.request("GET", path, None, self._server.headers)
+        with suppress(OSError, HTTPException):
+            for event in map(json.loads, connection.getresponse()):
+                metadata, status = event["object"]["metadata"], event["object"].get("status")
+                name, is_gone = metadata["name"], event["type"] == "DELETED"
+                if kind == "Lease":
+                    held = {"holder": event["object"]["spec"]["holderIdentity"]}
+                    self._note(name, f"Lease {name}", None if is_gone else held)
+                    continue
+                if kind == "Node":
+                    status = {key: status.get(key, []) for key in ("conditions", "volumesInUse")}
+                    if any(each.get("reason") == "KubeletReady" for each in status["conditions"]):
+                        self._ready.add(name)
+                metadata.pop("managedFields", None)
+                obj = None if is_gone else {"metadata": metadata, "status": status}
+                self._note(metadata.get("namespace", name), f"{kind} {name}", obj)
+
+    def _note(self, story: str, what: str, now: Any) -> None:
+        if self._last.get((story, what)) != now:
+            self._last[story, what] = now
+            self._seen.get(story, []).append((time.time(), what, now))
+
+
+def _record_in_namespaces(folder: Path) -> None:
+    stories = json.load(sys.stdin)
+    with run_api_server(str(folder / "kube-apiserver")) as server, ExitStack() as started:
+        command = [str(folder / "kubelet"), f"--kubeconfig={server.kubeconfig()}"]
+        recorder = _Recorder(server, stories, command)
+        for node in recorder.nodes.values():
+            started.enter_context(serve_cri(node.runtime, folder / "kubelet", node.folder / "cri"))
+            started.callback(node.lose_power)
+        for story in recorder.recordings():
+            sys.stdout.write(f"{json.dumps(story)}\n")
+            sys.stdout.flush()
+
+
+if __name__ == "__main__":
+    try:
+        _record_in_namespaces(Path(sys.argv[1]))
+    except BadInput as error:
+        sys.exit(str(error))

@@ -1,0 +1,234 @@
+"""Replays a recorded scenario on the model's kubelet, and checks the kubelet's invariants."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode
+from collections.abc import Iterator
+from functools import cache
+from typing import Any
+
+from wavetank.core.extensions import invariants_for
+from wavetank.core.support.discovery import subcomponent_of
+from wavetank.invariants.checker import Checker
+from wavetank.model.api.codec import decode
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.node import NodeStatus
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import StorageClass
+from wavetank.model.api.times import format_time
+from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.kubelets_part import complete
+from wavetank.model.assembled.served import served_layer
+from wavetank.model.cluster import containers
+from wavetank.model.cluster.clients import Call, Responded
+from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.config import KubeConfig, example_node
+from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.cluster.work import CatchUp, Restart
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action, Model, Transition
+from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.probing import is_before_its_probes
+from wavetank.model.kubelet.starting import container_named
+from wavetank.model.machines.machine import Sandbox
+from wavetank.selftest.conformance.kubelet import scenarios
+from wavetank.selftest.conformance.kubelet.timelines import find_differences
+
+FAULTS = ("crash process", "crash node", "unwell pod", "refuse write", "lose answer")
+
+MAX_PASSES = 20
+"""A kubelet that has not converged after this many passes within one second never will."""
+
+
+@cache
+def layer() -> Model[ControlPlane]:
+    """Return a model with an API server, clients and kubelets, and no controllers."""
+    return served_layer(stock=())
+
+
+@cache
+def _checker() -> Checker[ControlPlane]:
+    selected = [each for each in invariants_for(layer()) if subcomponent_of(each) == "kubelet"]
+    return Checker.of(layer(), selected)
+
+
+def _config(story: Any, driven: bool) -> KubeConfig:
+    node = example_node(story["node"], "zone-a")
+    has = {"cpu": scenarios.CPU, "memory": scenarios.MEMORY, "ephemeral-storage": scenarios.DISK}
+    capacity = FrozenMap(has | {"pods": story.get("pods", 1000)})
+    allocatable = capacity.set("memory", scenarios.MEMORY - (100 << 20))
+    status = NodeStatus(allocatable, node.status.conditions, capacity=capacity)
+    disks = StorageClass(ObjectMeta("unused", ""), "example.com/disks")
+    return KubeConfig(
+        nodes=(evolve(node, status=status),),
+        objects=(disks,) if "persistentVolumeClaim" in str(story["moves"]) else (),
+        controllers=(CLIENTS,),
+        watch_window=10_000,
+        faults=FrozenMap(dict.fromkeys(FAULTS, 1000)),
+        begins=format_time(story["begins"]),
+        behaviours=FrozenMap({} if driven else scenarios.behaviours_in(story)),
+        missing_images=(scenarios.MISSING_IMAGE,)
+        if scenarios.MISSING_IMAGE in str(story["moves"])
+        else (),
+        static_pods=tuple(decode(Pod, each) for each in story["static"]),
+    )
+
+
+class KubeletReplay:
+    """One replay of a scenario on the model.
+
+    - ``driven``: if true, the model is not given the containers' behaviours. The replay drives the
+      containers with the actions that a hunt would choose from.
+    - ``seen``: the observations, in the format of a recording.
+    - ``broken``: the invariant violations.
+    """
+
+    def __init__(self, story: Any, driven: bool) -> None:
+        self.story, self.driven, self.kubelet = story, driven, kubelet_of(story["node"])
+        self.plane = layer().start(_config(story, driven))
+        self.seen: list[Any] = []
+        self.broken: list[str] = []
+        self.second, self._uid = 0, ""
+        self._readings = _checker().start(self.plane)[0]
+        self._does, self._kinds = scenarios.behaviours_in(story), scenarios.kinds_in(story)
+        self._shown: dict[str, Any] = {}
+        self._values: dict[int, list[str]] = {}
+        self._told_to_stop: dict[str, int] = {}
+
+    def live(self) -> None:
+        """Replay the scenario from its first second to its last."""
+        moves, end = self.story["moves"], self.story["seconds"]
+        for move in (["POST", "Namespace", self.story["name"], {}], *scenarios.SETUP_MOVES):
+            self._ask(move)
+        self.work()
+        while self.second < end:
+            for move in (move for second, *move in moves if second == self.second):
+                self._move(move)
+            self.work()
+            while self.driven and any(map(self.take, self._what_containers_do())):
+                self.work()
+            later = [each[0] - self.second for each in moves if each[0] > self.second]
+            passing = 1 if self.driven else min((end - self.second, *later, *due_in(self.plane)))
+            self.second += passing
+            self.take(PassTime(passing))
+
+    def take(self, action: Action) -> bool:
+        """Take the action if it is enabled, and return whether it was."""
+        if layer().why_not(self.plane, action) is not None:
+            return False
+        for small, step in layer().transitions(self.plane, action):
+            self.go(small, step)
+        return True
+
+    def go(self, action: Action, step: Transition[ControlPlane]) -> None:
+        """Take one small step and check the invariants."""
+        self._readings, found = _checker().read(self._readings, self.plane, action, step)
+        self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
+        self.plane = step.world
+        self.look()
+
+    def work(self) -> None:
+        """Run the kubelet until it has no more work."""
+        if all(self.take(CatchUp(self.kubelet)) for _ in range(MAX_PASSES)):
+            self.broken.append(f"{self.kubelet} does not converge")
+
+    def _move(self, move: list[Any]) -> None:
+        if len(move) == 1:
+            while any(self.take(ServerReceives(each)) for each in self.plane.servers):
+                pass  # a starting kubelet lists the current state
+            actions = Crash(self.kubelet), Restart(self.kubelet), CrashNode(self.story["node"])
+            self.take(actions[scenarios.NODE_MOVES.index(move[0])])
+            return
+        answer = self._ask(move)
+        self._uid = answer["metadata"].get("uid", "")
+        values = [*answer.get("data", {}).values()] if move[1] == "ConfigMap" else []
+        coded = answer.get("binaryData" if move[1] == "ConfigMap" else "data", {})
+        values += [b64decode(each).decode() for each in coded.values()]
+        self._values.setdefault(self.plane.store.revision, values)
+        self.look()
+
+    def _ask(self, move: list[Any]) -> Any:
+        method, path, body, type = scenarios.request_of(self.story, move, uid=self._uid)
+        call = Call("story", method, path, content_type=type, body=json.dumps(body))
+        step = layer().step(self.plane, call)
+        self.plane = step.world
+        return thaw(next(e.response.body for e in step.observed if isinstance(e, Responded)))
+
+    @property
+    def _sandboxes(self) -> Iterator[Sandbox]:
+        there = self.plane.machines[self.story["node"]].pods.values()
+        return (each for each in there if each.state != "stopped")
+
+    def look(self) -> None:
+        """Record every object that has changed since the previous call."""
+        now: dict[str, Any] = {}
+        for kind in self._kinds:
+            for each in self.plane.objects(kind):
+                shown = {"holder": each.spec.holder_identity} if kind == "Lease" else each
+                now[f"{kind} {each.metadata.name}"] = shown
+        for sandbox in self._sandboxes:
+            for run in (each for each in sandbox.containers if each.state == "running"):
+                now[f"Container {sandbox.key.partition('/')[2]}/{run.name}"] = {
+                    key: sorted({value for each in read.values() for value in self._values[each]})
+                    for key, read in (("env", run.given), ("files", sandbox.mounted))
+                }
+        for what in self._shown | now:
+            obj, before = now.get(what), self._shown.get(what)
+            if obj is not before and obj != before:
+                if obj is not None and not isinstance(obj, dict):
+                    complete(obj := encode_object(obj))
+                self.seen.append((self.second, what, obj))
+        self._shown = now
+
+    def _what_containers_do(self) -> Iterator[Action]:
+        now = self.plane.clock
+        for sandbox in self._sandboxes:
+            key, pod = sandbox.key, self.plane.object("Pod", sandbox.key)
+            if pod is None or pod.metadata.uid != sandbox.uid:
+                continue
+            runs = [
+                (now - (run.started_at or 0), self._does[container_named(pod, run.name).image])
+                for run in sandbox.containers
+                if run.state == "running"
+            ]
+            if sandbox.state == "stopping":
+                waited = now - self._told_to_stop.setdefault(sandbox.uid, now)
+                if all(does.stops_in is not None and does.stops_in <= waited for _, does in runs):
+                    yield containers.StopContainer(key)
+            for age, does in runs:
+                if does.ends_after is not None and age >= does.ends_after:
+                    badly, well = containers.ContainerCrashes, containers.FinishContainer
+                    yield badly(key) if does.exit_code else well(key)
+            is_open = all(age >= does.opens_after for age, does in runs)
+            if is_open and not is_before_its_probes(pod, sandbox, now):
+                yield containers.BecomeReady(key)
+
+
+def replay_modes(story: Any) -> tuple[bool, ...]:
+    """Return the values of ``driven`` with which the scenario is replayed."""
+    return (False, True) if story.get("driven") else (False,)
+
+
+def replay_and_compare(story: Any, driven: bool) -> list[str]:
+    """Return the fields whose timeline differs in the model, and the first invariant violation."""
+    life = KubeletReplay(story, driven)
+    life.live()
+    return [*find_differences(story, life.seen), *life.broken[:1]]
+
+
+def unknown_differences(story: Any, found: list[str]) -> list[str]:
+    """Return the differences that the scenario's ``differs`` entry does not list as known."""
+    known = story.get("differs", {}).get("in", ())
+    fields = (each.rpartition("\n  recorded")[0] for each in found)
+    return [each for each, at in zip(found, fields, strict=True) if not any(map(at.count, known))]
+
+
+def first_unknown_difference(story: Any, driven: bool) -> str:
+    """Return the first difference that the scenario does not list as known, or ""."""
+    found = unknown_differences(story, replay_and_compare(story, driven))
+    return f"{story['name']}: {found[0]}" if found else ""

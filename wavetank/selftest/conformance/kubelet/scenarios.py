@@ -1,0 +1,177 @@
+"""Kubelet scenarios (stories): their definitions in ``stories.yaml``, and their recordings.
+
+A recorded scenario has:
+
+- ``name``: also its namespace.
+- ``node``, ``pods``, ``static``: its node, the node's pod capacity, and its static pods.
+- ``images``: the behaviour of each image.
+- ``moves``: its moves, each with its second.
+- ``begins``, ``seconds``: its start time and duration.
+- ``seen``: the observations, each as (second, name, new state).
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from wavetank.core.support.errors import BadInput
+from wavetank.model.api.coordination import NODE_LEASES
+from wavetank.model.api.rows import KINDS
+from wavetank.model.machines.behaviour import Behaviour
+from wavetank.selftest.conformance.json_lines import read_json_lines
+from wavetank.selftest.conformance.kubernetes.record.client import collection_of
+
+SCENARIO_FILE = Path(__file__).with_name("stories.yaml")
+
+CPU, MEMORY, DISK = 1000, 1000 << 20, 100 << 20
+"""The capacity of each node, in millicores and bytes."""
+
+SHARED_NODE = "shared"
+"""The node of the scenarios that do not need their own."""
+
+MISSING_IMAGE = "missing:1"
+"""An image that cannot be pulled."""
+
+VOLUME_PREFIX = "played/disk/"
+"""The prefix of a volume's name in a real node's status."""
+
+NODE_MOVES = ("crash", "start", "lose_power")
+"""The moves that act on the node and are not API requests."""
+
+SETUP_MOVES = [["POST", "PriorityClass", "high", {"value": 1000}]]
+"""The moves that are made before any scenario."""
+
+_IN_MEBIBYTES = ("memory", "leaks", "disk", "writes")
+
+
+def bundled_scenarios() -> list[Any]:
+    """Return the scenarios that come with wavetank, ready to be recorded."""
+    definitions = yaml.safe_load(SCENARIO_FILE.read_text(encoding="utf-8"))
+    return [
+        _expand_scenario(name, definition)
+        for name, definition in definitions.items()
+        if name != "parts"
+    ]
+
+
+def _expand_scenario(name: str, definition: Any) -> Any:
+    story = {key: value for key, value in definition.items() if isinstance(key, str)}
+    story |= {
+        "name": name,
+        "node": name if "pods" in definition else SHARED_NODE,
+        "images": {},
+        "moves": [],
+    }
+    story["static"] = [_pod(story, *each) for each in definition.get("static", {}).items()]
+    for second in sorted(key for key in definition if isinstance(key, int)):
+        for words, body in definition[second].items():
+            match words.split():
+                case [move] if move in NODE_MOVES:
+                    story["moves"].append([second, move])
+                case [pod]:
+                    story["moves"].append([second, "POST", "Pod", pod, _pod(story, pod, body)])
+                case [method, kind, *which]:
+                    story["moves"].append([second, method, kind, *(which or [name]), body or {}])
+    return story
+
+
+def _pod(story: Any, name: str, definition: Any) -> Any:
+    spec: Any = dict(definition or {}) | {"nodeName": story["node"], "dnsPolicy": "Default"}
+    metadata = spec.pop("metadata", {}) | {"name": name, "namespace": story["name"]}
+    spec.setdefault("containers", {"main": spec.pop("main", {})})
+    for key in ("initContainers", "containers"):
+        containers = []
+        for own, fields in spec.get(key, {}).items():
+            image = f"{story['name']}/{len(story['images'])}:1"
+            containers.append({"name": own, "image": image} | (fields or {}))
+            story["images"][image] = containers[-1].pop("does", {})
+        spec[key] = containers
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def behaviours_in(story: Any) -> dict[str, Behaviour]:
+    """Return the behaviours by image. Raises ``TypeError`` or ``ValueError`` for an invalid one."""
+    found = {}
+    for image, does in story["images"].items():
+        amounts = {key: int(does.get(key, 0) * 2**20) for key in _IN_MEBIBYTES}
+        found[image] = Behaviour(**does | amounts | {"ports": tuple(does.get("ports", ()))})
+    return found
+
+
+def request_of(
+    story: Any, move: Sequence[Any], volume: str = "", uid: str = ""
+) -> tuple[str, str, Any, str]:
+    """Return the method, path, body and content type for a move.
+
+    A move is a method, a kind (or ``Pod/status``), a name and a body. In the body, ``$VOLUME``
+    stands for ``volume``, and ``$UID`` for ``uid``, the UID of the latest created object.
+    """
+    method, what, name, body = move
+    kind, _, part = what.partition("/")
+    of = {"kind": kind, "apiVersion": KINDS[kind].api_version}
+    path = collection_of(of, NODE_LEASES if kind == "Lease" else story["name"])
+    body = json.loads(json.dumps(body).replace("$VOLUME", volume).replace("$UID", uid))
+    if method == "POST":
+        return method, path, of | {"metadata": {"name": name}} | body, "application/json"
+    type = "strategic-merge-patch+json" if method == "PATCH" else "json"
+    return method, f"{path}/{name}/{part}".rstrip("/"), body, f"application/{type}"
+
+
+def kinds_in(story: Any) -> list[str]:
+    """Return the kinds to compare: Pod, Node if the scenario has its own, and Lease if it uses
+    one.
+    """
+    leases = ["Lease"] if any("Lease" in move for move in story["moves"]) else []
+    return ["Pod"] if story["node"] == SHARED_NODE else ["Pod", "Node", *leases]
+
+
+def read_scenarios(path: Path) -> Iterator[Any]:
+    """Yield the recorded scenarios of a file. Raises :class:`BadInput` with the file and line."""
+    fields = {"name": str, "node": str, "begins": int, "seconds": int, "images": dict}
+    fields |= {"static": list, "moves": list, "seen": list}
+    for number, story in read_json_lines(path, "one recorded scenario"):
+        for name, type in fields.items():
+            if not isinstance(story, dict) or not isinstance(story.get(name), type):
+                raise BadInput(
+                    f"{path}:{number}: expected an object with the field {name} ({type.__name__})"
+                )
+        try:
+            behaviours_in(story)
+        except (AttributeError, TypeError, ValueError) as error:
+            raise BadInput(f"{path}:{number}: images: {error}") from None
+        if not all(map(_is_move, story["moves"])):
+            raise BadInput(
+                f"{path}:{number}: moves: expected entries of the form [second, method, kind, "
+                "name, body]"
+            )
+        if not all(map(_is_observation, story["seen"])):
+            raise BadInput(
+                f"{path}:{number}: seen: expected entries of the form [second, name, object or "
+                "null]"
+            )
+        yield story
+
+
+def _is_move(move: Any) -> bool:
+    match move:
+        case [int(), str(), str(what), str(), {}]:
+            return what.partition("/")[0] in KINDS
+        case [int(), what]:
+            return what in NODE_MOVES
+    return False
+
+
+def _is_observation(seen: Any) -> bool:
+    match seen:
+        case [
+            int() | float(),
+            str(),
+            None | {"env": _} | {"holder": _} | {"metadata": {}, "status": {}},
+        ]:
+            return True
+    return False

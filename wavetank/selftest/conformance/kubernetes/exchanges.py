@@ -1,0 +1,134 @@
+"""Reads requests and their responses from a recording or from a saved ``serve`` session.
+
+A session is a trace of the model ``served``. It is replayed to recover what its clients sent and
+received.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.models import layer_named
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace_file import read_trace
+from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.http import HttpRequest, is_watch
+from wavetank.model.apiserver.options import query_of
+from wavetank.model.cluster.clients import Call, Delivered, Responded, WatchOpened
+from wavetank.selftest.conformance.kubernetes.recording import (
+    COMPACT,
+    FOLLOW,
+    HOLD,
+    LAG,
+    RELEASE,
+    TYPED,
+    Step,
+    read_recording,
+)
+from wavetank.selftest.conformance.kubernetes.replay import verb_and_kind
+from wavetank.selftest.conformance.kubernetes.storage_states import Exchange
+
+SESSION_MODEL = "served"
+"""The name of the model that sessions are traces of."""
+
+
+def read_exchanges(path: Path) -> tuple[Exchange, ...]:
+    """Return the exchanges in a recording or a session. Raises :class:`BadInput`."""
+    if _is_trace(path):
+        return _read_session(path)
+    steps = (step for sequence in read_recording(path) for step in sequence.steps)
+    return tuple(found for step in steps if (found := _exchange_of_step(step)) is not None)
+
+
+def _is_trace(path: Path) -> bool:
+    """Return whether the file is one JSON object with a ``layer``, and so not a recording."""
+    try:
+        data = json.loads(path.read_bytes())
+    except (OSError, ValueError, RecursionError):
+        return False
+    return isinstance(data, dict) and "layer" in data
+
+
+def _exchange_of_step(step: Step) -> Exchange | None:
+    if step.method in (COMPACT, FOLLOW, HOLD, LAG, RELEASE, TYPED):
+        return None
+    exchange = Exchange(
+        "",
+        step.params,
+        step.body,
+        step.content_type,
+        step.code,
+        step.answer,
+        step.events,
+    )
+    return _storage_exchange(exchange, step.method, step.path)
+
+
+def _storage_exchange(exchange: Exchange, method: str, path: str) -> Exchange | None:
+    """Return the exchange with its verb, or None if it is about a subresource that is not
+    stored.
+    """
+    verb, kind = verb_and_kind(method, path)
+    is_stored = "/" not in kind or kind.endswith("/status")
+    return evolve(exchange, verb=verb) if is_stored else None
+
+
+def _read_session(path: Path) -> tuple[Exchange, ...]:
+    trace = read_trace(path)
+    if trace.layer != SESSION_MODEL:
+        raise BadInput(
+            f"{path}: a trace of the {trace.layer} model has no client requests; expected a "
+            "session recorded by `wavetank serve`, or recorded requests"
+        )
+    layer = layer_named(trace.layer)
+    found: list[Exchange | None] = []
+    watches: dict[str, int] = {}
+    with put_back(None if trace.defect is None else defect_named(trace.defect)):
+        world = layer.start(trace.config)
+        for action in trace.actions:
+            transition = layer.step(world, action)
+            world = transition.world
+            for seen in transition.observed:
+                match seen:
+                    case Responded(request, response):
+                        body = None if is_watch(request) else thaw(response.body)
+                        found.append(exchange_of(request, response.code, body))
+                    case WatchOpened(watch) if isinstance(action, Call):
+                        watches[watch] = len(found)
+                        found.append(exchange_of(action.request, 200, None))
+                    case Delivered(watch, events):
+                        place = watches[watch]
+                        known = found[place]
+                        if known is not None:
+                            more = ({"type": e.type, "object": thaw(e.object)} for e in events)
+                            found[place] = evolve(known, events=(*known.events, *more))
+    return tuple(exchange for exchange in found if exchange is not None)
+
+
+def exchange_of(request: HttpRequest, code: int, answer: Any) -> Exchange | None:
+    """Return the exchange for an HTTP request, or None if it is about nothing that is stored."""
+    exchange = Exchange(
+        "",
+        query_of(request.query),
+        _parse_body(request.body),
+        request.content_type,
+        code,
+        answer,
+    )
+    method = "WATCH" if is_watch(request) else request.method
+    return _storage_exchange(exchange, method, request.path)
+
+
+def _parse_body(text: str) -> Any:
+    """Parse a request body. Return None if it is empty, or is invalid JSON that the server
+    rejected.
+    """
+    try:
+        return json.loads(text) if text else None
+    except (ValueError, RecursionError):
+        return None

@@ -1,0 +1,265 @@
+"""Records request cases: sequences of API requests written in YAML, without their responses.
+
+A case is deterministic and contains no expected results. It runs in a namespace of its own name.
+The key ``parts`` is not a case, and holds YAML anchors.
+
+Steps:
+
+- ``GET pods/x``, ``[METHOD target, body, type]``: a request. The target is a plural or a full path.
+  The first item may be a list of pieces.
+- ``[EDIT target, changes]``: a PUT of the current object with these changes.
+- ``WATCH target``: the events that a watch receives at once. ``OPEN target``: those until the case
+  ends, within 8 s.
+- ``AS name``: names the last response.
+- ``HOLD text``, ``RELEASE``: the next request pauses before writing an etcd key that contains text.
+- ``LAG``, ``FOLLOW``: in between, the server's caches receive no events.
+- ``COMPACT``: compacts etcd. Events, which have no watch cache, show the effect.
+- ``WAIT``, ``WAIT 2``, ``SECOND``, ``OTHERS``: wait for the caches, for two seconds, for the clock
+  to advance, or for the server's own controllers.
+- ``MANAGED``, ``WARNINGS``: also compare managed fields, or warnings.
+- ``PLUGINS +ServiceAccount -Priority``: use a server with other admission plugins.
+- ``TYPED``: from here on, also send the model the typed requests that its controllers use.
+
+Within a step:
+
+- ``!each [a, b, omit]`` repeats the step for each value. Several of them multiply.
+- ``<last.rv>``, ``<name.uid>``, ``<name.spec.clusterIP>``: a field of an earlier response.
+- ``<a*300>``: a long string. ``!numbered [2000, value]``: a map with that many keys.
+- ``!text '...'``: a body that is sent verbatim.
+- ``NAMESPACE``, ``HOOKS``, ``BUNDLE``: the case's name, and the address and certificate of the
+  recorder's webhooks. ``NO_SERVER``: a URL that refuses connections.
+
+Times in 2019 are compared exactly, and a ``deletionTimestamp`` in whole hours. A replay with
+``--http`` cannot hold, lag, compact or keep a watch open.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Iterator
+from itertools import product
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import yaml
+from attrs import frozen
+
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.selftest.conformance.kubernetes.record.client import strip_server_fields
+from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
+from wavetank.selftest.conformance.kubernetes.record.themes import encode_sequences, path_of, send
+from wavetank.selftest.conformance.kubernetes.record.webhook_server import serve_webhooks
+from wavetank.selftest.conformance.kubernetes.recording import (
+    COMPACT,
+    FOLLOW,
+    HOLD,
+    LAG,
+    RELEASE,
+    SECOND,
+    TEXT,
+    TYPED,
+    parse_plugins,
+)
+
+_NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+_RESPONSE_FIELD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
+_REPEATED = re.compile(r"<([^<>*\"]+)\*(\d+)>")
+_SHORT = {"rv": "metadata.resourceVersion", "uid": "metadata.uid", "continue": "metadata.continue"}
+_KEYWORDS = (
+    "MANAGED",
+    "WARNINGS",
+    "WAIT",
+    "OTHERS",
+    "PLUGINS",
+    SECOND,
+    COMPACT,
+    RELEASE,
+    LAG,
+    FOLLOW,
+    TYPED,
+)
+
+
+@frozen
+class _Each:
+    among: list[Any]
+
+
+class _Loader(yaml.SafeLoader):
+    pass
+
+
+def _construct_tagged(loader: Any, node: Any) -> Any:
+    if node.tag == "!text":
+        return {TEXT: loader.construct_scalar(node)}
+    if node.tag == "!numbered":
+        count, value = loader.construct_sequence(node, deep=True)
+        return {f"k{number}": value for number in range(int(str(count)))}
+    return _Each(loader.construct_sequence(node, deep=True))
+
+
+_Loader.add_constructor("!each", _construct_tagged)
+_Loader.add_constructor("!text", _construct_tagged)
+_Loader.add_constructor("!numbered", _construct_tagged)
+
+
+def read_cases(path: Path) -> dict[str, list[list[Any]]]:
+    """Return the steps of each case, by name. Raises ``BadInput`` if the file is malformed."""
+    try:
+        data = yaml.load(path.read_text(encoding="utf-8"), _Loader)
+    except (OSError, ValueError, yaml.YAMLError) as error:
+        raise BadInput(f"{path}: {' '.join(str(error).split())}") from None
+    if not isinstance(data, dict):
+        raise BadInput(f"{path}: expected a mapping from case names to lists of requests")
+    cases = {}
+    for name, steps in data.items():
+        if not _NAME.fullmatch(str(name)) or not isinstance(steps, list):
+            raise BadInput(
+                f"{path}: {short_repr(name)}: expected a valid namespace name as the key and a "
+                "list of requests as the value"
+            )
+        if name != "parts":
+            every = (each for step in steps for each in _expand_each(step))
+            cases[str(name)] = [_parse_step(each, f"{path}: {name}") for each in every]
+    return cases
+
+
+def _parse_step(data: Any, at: str) -> list[Any]:
+    step = data if isinstance(data, list) else [data]
+    line = step[0] if 1 <= len(step) <= 3 else None
+    if isinstance(line, list):
+        line = "".join(map(str, line))
+    if not isinstance(line, str) or not (line in _KEYWORDS or re.match(r"[A-Z]+ \S", line)):
+        raise BadInput(f"{at}: expected [METHOD target, body, type], found {short_repr(data)}")
+    if line.startswith("PLUGINS"):
+        parse_plugins(line.partition(" ")[2], at)
+    if line.startswith("WAIT ") and not re.fullmatch(r"WAIT \d{1,3}(\.\d+)?", line):
+        raise BadInput(f"{at}: expected WAIT and a number of seconds, found {short_repr(line)}")
+    return [line, *step[1:]]
+
+
+def group_by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, list[list[Any]]]]:
+    """Group the cases by their ``PLUGINS`` step. Each group needs its own server."""
+    found: dict[str, dict[str, list[list[Any]]]] = {}
+    for name, steps in cases.items():
+        said = (line.partition(" ")[2] for line, *_ in steps if line.startswith("PLUGINS"))
+        found.setdefault(" ".join(said), {})[name] = steps
+    return found
+
+
+def _expand_each(data: Any) -> list[Any]:
+    """Expand every combination of ``!each`` values. Fields whose value is ``omit`` are removed."""
+    if isinstance(data, _Each):
+        return [each for value in data.among for each in _expand_each(value)]
+    if isinstance(data, dict):
+        return [
+            {key: value for key, value in zip(data, values, strict=True) if value != "omit"}
+            for values in _expand_each(list(data.values()))
+        ]
+    return [*map(list, product(*map(_expand_each, data)))] if isinstance(data, list) else [data]
+
+
+def needs_etcd_proxy(cases: dict[str, list[list[Any]]]) -> bool:
+    """Return whether the cases need a proxy between the API server and etcd."""
+    return any(step[0].startswith((HOLD, LAG, COMPACT)) for case in cases.values() for step in case)
+
+
+def record_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> Iterator[str]:
+    """Run the cases and yield a line of a recording for each."""
+    with serve_webhooks(server) as words:
+        yield from encode_sequences(
+            server, (_run_case(server, name, cases[name], words) for name in cases)
+        )
+
+
+def _run_case(
+    server: RealApiServer, name: str, steps: list[list[Any]], words: dict[str, str]
+) -> SequenceRecorder:
+    tape = SequenceRecorder(server, name, managed=["MANAGED"] in steps)
+    tape.keeps_warnings = ["WARNINGS"] in steps
+    responses: dict[str, Any] = {}
+    proxy, key, held = server.proxy, "", Thread()
+    for step in steps:
+        text = _REPEATED.sub(lambda found: found[1] * int(found[2]), json.dumps(step, default=str))
+        for word, value in (words | {"NAMESPACE": name}).items():
+            text = text.replace(word, value)
+        line, *more = json.loads(_RESPONSE_FIELD.sub(lambda found: _field(responses, found), text))
+        word, _, target = line.partition(" ")
+        if word == "AS":
+            responses[target] = responses.get("last")
+        elif word == "WAIT":
+            time.sleep(float(target or 0.3))
+        elif word == SECOND:
+            time.sleep(1.1)
+            tape.note(word)
+        elif word == "OTHERS":
+            tape.let_others_write()
+        elif word == HOLD:
+            key = target
+        elif word == RELEASE and held.is_alive():
+            tape.note(word)
+            proxy.may_write.set()
+            held.join()
+        elif word in (LAG, FOLLOW):
+            proxy.may_follow.set()
+            time.sleep(0.3)
+            if word == LAG:
+                proxy.may_follow.clear()
+            tape.note(word)
+        elif word in (COMPACT, TYPED):
+            if word == COMPACT:
+                proxy.compact(tape.revision())
+            tape.note(word)
+        elif key:
+            held, key = _start_held_request(tape, key, line, *more), ""
+        elif word not in _KEYWORDS:
+            responses["last"] = _send_step(tape, line, *more)
+    return tape
+
+
+def _send_step(tape: SequenceRecorder, line: str, *more: Any) -> Any:
+    word, _, target = line.partition(" ")
+    if word != "EDIT":
+        return send(tape, line, *more)
+    found = tape.unrecorded(
+        "GET", path_of(tape, target.partition("?")[0].removesuffix("/finalize"))
+    )[1]
+    return send(tape, f"PUT {target}", _apply_edit(strip_server_fields(found), *more[:1]))
+
+
+def _start_held_request(tape: SequenceRecorder, key: str, *request: Any) -> Thread:
+    """Start a client thread, and wait until its request is held before writing ``key`` or is
+    complete.
+    """
+    proxy, client = tape.server.proxy, Thread(target=_send_step, args=(tape.beside(), *request))
+    proxy.may_write.clear()
+    proxy.is_holding.clear()
+    proxy.wanted = key.encode()
+    client.start()
+    while client.is_alive():
+        if proxy.is_holding.wait(0.05):
+            tape.note(HOLD, key)
+            break
+    proxy.wanted = b""
+    return client
+
+
+def _field(responses: dict[str, Any], found: re.Match[str]) -> str:
+    """Return a field of an earlier response, or "" if it is absent."""
+    value, path = responses.get(found[1]), found[2][1:]
+    for key in _SHORT.get(path, path).split("."):
+        if isinstance(value, list):
+            value = {str(place): each for place, each in enumerate(value)}
+        value = value.get(key) if isinstance(value, dict) else None
+    return str(value or "")
+
+
+def _apply_edit(obj: Any, changes: Any = ...) -> Any:
+    if not isinstance(changes, dict) or not isinstance(obj, dict):
+        return obj if changes is ... else changes
+    merged = obj | {key: _apply_edit(obj.get(key), value) for key, value in changes.items()}
+    return {key: value for key, value in merged.items() if value is not None}

@@ -1,0 +1,247 @@
+"""A client that sends random requests about one kind of object, often based on stale data.
+
+There is one method per verb. The client knows about objects only from earlier responses.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Any
+
+from wavetank.model.api.rows import KINDS
+from wavetank.model.apiserver.json_patch import copied
+from wavetank.model.apiserver.patch import (
+    APPLY_PATCH,
+    JSON_PATCH,
+    MERGE_PATCH,
+    STRATEGIC_MERGE_PATCH,
+)
+from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
+    field_paths,
+    merge_patch_to,
+    value_at,
+    vary_field,
+)
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON, SequenceRecorder
+
+UNKNOWN_UID = "11111111-2222-3333-4444-555555555555"
+"""A UID that no object has."""
+_APPS = ("web", "db")
+_SELECTORS = ("app", "app=web", "app in (web,db)", "app!=web", "!app")
+
+
+def collection_of(obj: Any, namespace: str) -> str:
+    """Return the path of the collection that this object belongs to."""
+    row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
+    inside = f"/namespaces/{namespace}" if row is None or row.namespaced else ""
+    plural = f"{obj['kind'].lower()}s" if row is None else row.plural
+    return f"/{'apis' if '/' in version else 'api'}/{version}{inside}/{plural}"
+
+
+def strip_server_fields(told: Any) -> Any:
+    """Return a copy of a received object without server-set times, managed fields and self link."""
+    obj = copied(told)
+    for key in ("creationTimestamp", "deletionTimestamp", "managedFields", "selfLink"):
+        obj["metadata"].pop(key, None)
+    return obj
+
+
+class RandomClient:
+    """Sends requests about objects like ``samples``. With ``wide`` it also uses all options and
+    apply.
+    """
+
+    def __init__(
+        self, tape: SequenceRecorder, random: Random, samples: list[Any], *, wide: bool
+    ) -> None:
+        self.tape, self.random, self.samples, self.wide = tape, random, samples, wide
+        self.kind = samples[0]["kind"]
+        self.path = collection_of(samples[0], tape.namespace)
+        self.told: dict[str, list[Any]] = {"x": [], "y": []}
+
+    def act(self) -> None:
+        """Send one more random request."""
+        row = KINDS.get(self.kind)
+        has = ("status", "scale") if row is None else row.subresources
+        verbs = [self.create, self.update, self.patch] * 3 + [self.delete] * 2
+        verbs += [self.get, self.list, self.watch, *[self.apply] * 4 * self.wide]
+        verbs += [getattr(self, each) for each in has if hasattr(self, each)] * 2
+        name = self.random.choice("xxy")
+        is_new = not self.told[name] and self._at_times(0.7)
+        (self.create if is_new else self.random.choice(verbs))(name)
+
+    def _at_times(self, share: float) -> bool:
+        return self.random.random() < share
+
+    def _some(self, share: float, **choices: Any) -> dict[str, Any]:
+        """Pick each keyword with probability ``share``, with one of its values."""
+        return {k: self.random.choice(v) for k, v in choices.items() if self._at_times(share)}
+
+    def _write(self, method: str, way: str, body: Any, type: str = JSON, **params: str) -> None:
+        if self.wide:
+            params = self._some(0.1, dryRun=["All"]) | self._some(0.5, fieldManager="ab") | params
+        answer = self.tape.ask(method, f"{self.path}/{way}".rstrip("/"), body, type, **params)
+        if answer and answer["kind"] == self.kind and "dryRun" not in params:
+            self.told.setdefault(answer["metadata"]["name"], []).append(strip_server_fields(answer))
+
+    def _new(self, name: str) -> Any:
+        obj = copied(self.random.choice(self.samples))
+        obj["metadata"] = obj.get("metadata", {}) | {"name": name} | self._about()
+        if not (self.wide and self._at_times(0.2)):
+            obj.pop("status", None)
+        return obj
+
+    def _about(self) -> dict[str, Any]:
+        about = self._some(0.7, labels=[{"app": app} for app in _APPS])
+        held = [["example.com/f"], ["example.com/g"], []]
+        return about | self._some(0.3, finalizers=held, annotations=[{"a": "1"}, {"b": "2"}])
+
+    def _known(self, name: str) -> Any:
+        """Return the latest or an earlier received version of the object, or a new object."""
+        versions = self.told[name]
+        if not versions or self._at_times(0.1):
+            return self._new(name)
+        return copied(self.random.choice(versions) if self._at_times(0.15) else versions[-1])
+
+    def _changed(self, obj: Any) -> Any:
+        obj = copied(obj)
+        if self._at_times(0.5):
+            obj["metadata"] |= self._about()
+        if self._at_times(0.4):
+            other = self.random.choice(self.samples)
+            for key in sorted(other.keys() - {"metadata", "status"}):
+                is_merged = isinstance(obj.get(key), dict) and self._at_times(0.6)
+                obj[key] = obj[key] | other[key] if is_merged else other[key]
+        if self._at_times(0.2):
+            obj["metadata"].pop("resourceVersion", None)
+        obj["metadata"] |= self._some(0.05, uid=[UNKNOWN_UID])
+        return obj
+
+    def _version(self, name: str) -> str:
+        return str(self._known(name)["metadata"].get("resourceVersion", ""))
+
+    def _selecting(self) -> dict[str, str]:
+        # cluster-scoped: the server has objects of its own there
+        if "/namespaces/" not in self.path:
+            return self._some(1, labelSelector=_SELECTORS[:3])
+        fields = ["metadata.name=x", "metadata.name!=x"]
+        fields += ["status.phase=Pending", "spec.nodeName=n1"] * (self.kind == "Pod")
+        return self._some(0.3, labelSelector=_SELECTORS, fieldSelector=fields)
+
+    def create(self, name: str) -> None:
+        """POST an object, occasionally with fields that a new object must not have."""
+        obj = self._new(name)
+        obj["metadata"] |= self._some(0.05, name=["Bad_Name"], uid=[UNKNOWN_UID])
+        obj["metadata"] |= self._some(0.1, resourceVersion=[self._version(name)])
+        self._write("POST", "", obj)
+
+    def get(self, name: str) -> None:
+        """GET one object."""
+        self.tape.ask("GET", f"{self.path}/{name}")
+
+    def list(self, name: str) -> None:
+        """List the objects: in pages with a write in between, or at an earlier resourceVersion."""
+        params = self._selecting() | self._some(0.5 * ("/namespaces/" in self.path), limit="12")
+        version, once = self._version(name), {}
+        if version and self.wide and self._at_times(0.3):
+            once = {"resourceVersion": version, "resourceVersionMatch": "Exact"}
+        token = self.tape.ask("GET", self.path, **params, **once)["metadata"].get("continue")
+        if token:
+            self.patch("y")
+            self.tape.ask("GET", self.path, **params | {"continue": token})
+
+    def watch(self, name: str) -> None:
+        """Watch from the first received version of the object."""
+        for first in self.told[name][:1]:
+            version = first["metadata"]["resourceVersion"]
+            since = {"resourceVersion": "0" if self.wide and self._at_times(0.2) else version}
+            self.tape.watch(self.path, **self._selecting(), **since)
+
+    def update(self, name: str) -> None:
+        """PUT a changed object."""
+        self._write("PUT", name, self._changed(self._known(name)))
+
+    def patch(self, name: str) -> None:
+        """Send a JSON patch, a merge patch or a strategic merge patch."""
+        old = self._known(name)
+        type = self.random.choice((JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH))
+        if type == JSON_PATCH:
+            places: Any = [(f"/metadata/{each}", "web") for each in ("labels", "labels/app")]
+            places += [(f"/metadata/{key}", {"app": "web"}) for key in ("labels", "annotations")]
+            for way in self.random.choices([*field_paths(old)] or [("kind",)], k=4 * self.wide):
+                if way[-1] not in ("nodePort", "healthCheckNodePort"):
+                    pointer = "".join("/" + str(key).replace("/", "~1") for key in way)
+                    places.append((pointer, value_at(old, way)))
+            path, value = self.random.choice(places)
+            op = self.random.choice(("add", "remove", "replace", "test"))
+            self._write("PATCH", name, [{"op": op, "path": path, "value": value}], type)
+            return
+        patch = merge_patch_to(old, self._changed(old))
+        gone = self._some(0.2, finalizers=[None], labels=[{"app": None}])
+        version = self._some(0.2, resourceVersion=[self._version(name)])
+        patch["metadata"] = patch.get("metadata", {}) | gone | version
+        self._write("PATCH", name, patch, type)
+
+    def apply(self, name: str, part: str = "") -> None:
+        """Send a server-side apply of the whole object or of a part."""
+        obj = self._new(name) | (self._status() if part else {})
+        for _ in range(self.random.randrange(3)):
+            for way in self.random.sample(every := [*field_paths(obj)], min(len(every), 1)):
+                obj = vary_field(self.random, obj, way)
+        params = self._some(1, fieldManager="abc") | self._some(0.4, force=["true"])
+        self._write("PATCH", name + part, obj, APPLY_PATCH, **params)
+
+    def delete(self, name: str) -> None:
+        """DELETE one object, or occasionally the collection."""
+        if self._at_times(0.08):
+            self.tape.ask("DELETE", self.path, **self._selecting())
+            return
+        metadata = self._known(name)["metadata"]
+        preconditions = [
+            {key: metadata[key]} for key in ("uid", "resourceVersion") if key in metadata
+        ]
+        options = self._some(
+            0.35,
+            propagationPolicy=("Background", "Foreground", "Orphan"),
+            gracePeriodSeconds=(0, 5, 60),
+            preconditions=[*preconditions, {"uid": UNKNOWN_UID}],
+        )
+        self._write("DELETE", name, options or None)
+
+    def _status(self) -> dict[str, Any]:
+        return {"status": self.random.choice(self.samples).get("status", {})}
+
+    def status(self, name: str) -> None:
+        """Write the status subresource, with a body that also changes other fields."""
+        if self.wide and self._at_times(0.3):
+            self.apply(name, "/status")
+        elif self._at_times(0.3):
+            self._write("PATCH", f"{name}/status", self._status(), MERGE_PATCH)
+        else:
+            self._write("PUT", f"{name}/status", self._changed(self._known(name)) | self._status())
+
+    def scale(self, name: str) -> None:
+        """PUT or PATCH the scale subresource, then GET it."""
+        about = {"name": name, "namespace": self.tape.namespace}
+        about |= self._some(0.4, resourceVersion=[self._version(name)])
+        body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": about}
+        spec = {"spec": {"replicas": self.random.randrange(-1, 5)}}
+        type = self.random.choice((JSON, JSON, MERGE_PATCH, APPLY_PATCH if self.wide else JSON))
+        self._write("PUT" if type == JSON else "PATCH", f"{name}/scale", body | spec, type)
+        self.tape.ask("GET", f"{self.path}/{name}/scale")
+        self.get(name)
+
+    def binding(self, name: str) -> None:
+        """Bind a pod to a node."""
+        uid = self._known(name)["metadata"].get("uid", UNKNOWN_UID)
+        about = {"name": name} | self._some(0.3, uid=[uid])
+        target = {"kind": "Node", "name": self.random.choice(("n1", "n2"))}
+        self._write("POST", f"{name}/binding", {"metadata": about, "target": target})
+
+    def eviction(self, name: str) -> None:
+        """Evict a pod."""
+        version = "policy/v1beta1" if self.tape.server.release == "1.20" else "policy/v1"
+        body = {"apiVersion": version, "kind": "Eviction", "metadata": {"name": name}}
+        options = [{"gracePeriodSeconds": 0}, {"preconditions": {"uid": UNKNOWN_UID}}]
+        more = self._some(0.3 * self.wide, deleteOptions=options)
+        self._write("POST", f"{name}/eviction", body | more)

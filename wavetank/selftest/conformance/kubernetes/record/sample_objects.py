@@ -1,0 +1,86 @@
+"""Sample objects from ``generation/api/``, and variants of them that differ in one field.
+
+Functions take JSON data and return a copy. All randomness comes from the given generator.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from random import Random
+from typing import Any
+
+from wavetank.model.apiserver.json_patch import copied
+from wavetank.search.generation.api.samples import samples as samples
+
+FieldPath = tuple[Any, ...]
+"""The keys and indexes that lead to a part of an object."""
+
+
+def field_paths(value: Any, way: FieldPath = ()) -> Iterator[FieldPath]:
+    """Yield the path to every part of an object, except the fields that identify it."""
+    if isinstance(value, dict | list):
+        for key in list(value) if isinstance(value, dict) else range(len(value)):
+            below = (*way, key)
+            if below not in _IDENTITY:
+                if below != ("metadata",):
+                    yield below
+                yield from field_paths(value[key], below)
+
+
+_IDENTITY = {("apiVersion",), ("kind",)} | {
+    ("metadata", key) for key in ("name", "namespace", "uid", "resourceVersion", "generation")
+}
+
+
+def value_at(value: Any, way: FieldPath) -> Any:
+    """Return the part of an object at this path."""
+    for key in way:
+        value = value[key]
+    return value
+
+
+def vary_field(random: Random, obj: Any, way: FieldPath, *, spoiled: bool = False) -> Any:
+    """Return the object with this part removed or changed. With ``spoiled``, the new value is
+    probably invalid.
+    """
+    obj = copied(obj)
+    around, key = value_at(obj, way[:-1]), way[-1]
+    others = _invalid_values(around[key]) if spoiled else _similar_values(around[key])
+    if not others or random.random() < 0.25:
+        del around[key]
+    else:
+        around[key] = random.choice(others)
+    return obj
+
+
+def _similar_values(value: Any) -> list[Any]:
+    if isinstance(value, bool):
+        return [not value]
+    if isinstance(value, int):
+        return [value + 1]
+    if isinstance(value, str):
+        return [f"1{value}" if value[:1].isdecimal() else f"{value}2"]
+    return [value[::-1]] if isinstance(value, list) else []
+
+
+def _invalid_values(value: Any) -> list[Any]:
+    if isinstance(value, bool):
+        return [not value]
+    if isinstance(value, int | float):
+        return [0, -1, 70000]
+    if isinstance(value, str):
+        return [
+            "",
+            "Not Good",
+            *(["0", f"-{value}"] if value[:1].isdecimal() else []),
+            *_similar_values(value),
+        ]
+    return [[], [*value, *value[:1]]] if isinstance(value, list) else [{}]
+
+
+def merge_patch_to(old: Any, new: Any) -> Any:
+    """Return the merge patch that turns ``old`` into ``new``."""
+    if not isinstance(old, dict) or not isinstance(new, dict):
+        return new
+    changed = (key for key in old | new if old.get(key) != new.get(key))
+    return {key: merge_patch_to(old.get(key), new.get(key)) for key in changed}

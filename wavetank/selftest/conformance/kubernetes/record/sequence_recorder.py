@@ -1,0 +1,185 @@
+"""Records one sequence: sends requests to the real API server and stores them with the responses.
+
+Values are normalised as :class:`Names` expects: UIDs are numbered in order, resourceVersions are
+counted from the namespace's, and the server's times become ``<time>``. A watch is read when the
+sequence is written out, and events after its position in the sequence are dropped.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from copy import copy
+from http.client import HTTPResponse, RemoteDisconnected
+from typing import Any
+from urllib.parse import urlencode
+
+from wavetank.model.apiserver.patch import MERGE_PATCH
+from wavetank.selftest.conformance.kubernetes.name_mapping import (
+    TIME,
+    TIME_PLACEHOLDER,
+    as_recorded_event,
+    is_numeric_version,
+    relative_deletion_time,
+)
+from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
+from wavetank.selftest.conformance.kubernetes.recording import OTHERS, text_of_body, warning_fields
+
+JSON = "application/json"
+_UID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}")
+_CLIENT_TIME_PREFIX = "2020-"
+"""The prefix of the times in ``objects.yaml``."""
+
+
+class SequenceRecorder:
+    """A sequence in a new ``namespace``. With ``managed``, ``managedFields`` are kept."""
+
+    def __init__(self, server: RealApiServer, namespace: str, *, managed: bool) -> None:
+        self.server, self.namespace = server, namespace
+        self._left_out = ("selfLink",) if managed else ("selfLink", "managedFields")
+        self._connection = server.connect()
+        self._steps: list[dict[str, Any]] = []
+        self._watches: list[tuple[dict[str, Any], HTTPResponse, int]] = []
+        self.keeps_warnings = False
+        self._warned = ""
+        self._made: dict[str, None] = {}
+        self._uids: dict[str, str] = {}
+        first = self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
+        self._base = self._end = int(first["metadata"]["resourceVersion"])
+
+    def ask(self, method: str, path: str, body: Any = None, type: str = JSON, **params: str) -> Any:
+        """Send and record a request, and return the response body. ``type`` is the content type."""
+        try:
+            code, answer = self.unrecorded(method, f"{path}?{urlencode(params)}", body, type)
+        # the server's handler panicked, which the model need not reproduce
+        except RemoteDisconnected:
+            return None
+        request = {"method": method, "path": path, "body": body, "params": params or None}
+        request["contentType"] = None if type == JSON else type
+        sent = {key: value for key, value in request.items() if value is not None}
+        step = {"request": sent, "response": {"code": code, "body": answer}}
+        if self.keeps_warnings:
+            step["response"]["warnings"] = warning_fields(self._warned)
+        self._steps.append(json.loads(json.dumps(step)))
+        if code == 201 and answer["kind"] not in ("Status", "Namespace"):
+            path = path.removesuffix("/status")
+            self._made[f"{path}/{answer['metadata']['name']}" if method == "POST" else path] = None
+        return answer
+
+    def unrecorded(
+        self, method: str, target: str, body: Any = None, type: str = JSON
+    ) -> tuple[int, Any]:
+        """Send a request without recording it. Return the code, and the body or None if it is not
+        JSON.
+        """
+        text = text_of_body(body) or None
+        self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
+        response = self._connection.getresponse()
+        answer, self._warned = response.read(), response.getheader("Warning", "")
+        return response.status, json.loads(answer) if answer.startswith(b"{") else None
+
+    def watch(self, path: str, method: str = "WATCH", **params: str) -> None:
+        """Record the events that a watch receives up to now. With the method ``OPEN``, also later
+        ones.
+        """
+        now = self.revision() if method == "WATCH" else 0
+        if params.get("resourceVersion", "0") == "0":
+            self.let_caches_follow()
+        connection = self.server.connect()
+        target = f"{path}?watch=true&timeoutSeconds={2 if now else 8}&{urlencode(params)}"
+        connection.request("GET", target, headers=self.server.headers | {"Connection": "close"})
+        stream = connection.getresponse()
+        response: dict[str, Any] = {"code": stream.status}
+        request = {"method": method, "path": path, "params": params}
+        self._steps.append({"request": request, "response": response})
+        self._watches.append((response, stream, now))
+        if params.get("resourceVersion", "0") == "0":
+            self.let_caches_follow()  # the server may take its initial state after it has responded
+
+    def revision(self) -> int:
+        """Return the revision of the latest write. It lists Events, which have no watch cache that
+        could lag.
+        """
+        return int(
+            self.unrecorded("GET", "/api/v1/events?limit=1")[1]["metadata"]["resourceVersion"]
+        )
+
+    def note(self, method: str, path: str = "/", **params: str) -> None:
+        """Record a step that is not a request."""
+        request = {"method": method, "path": path, "params": params}
+        self._steps.append({"request": request, "response": {"code": 200}})
+
+    def beside(self) -> SequenceRecorder:
+        """Return a recorder for a second client that appends to the same sequence."""
+        other = copy(self)
+        other._connection = self.server.connect()
+        return other
+
+    def let_others_write(self) -> None:
+        """Wait until the server's internal controllers stop writing, and record the revision."""
+        before, now = -1, 0
+        while now != before:
+            time.sleep(0.3)
+            before, now = now, self.revision()
+        self.note(OTHERS, resourceVersion=str(now))
+
+    def let_caches_follow(self) -> None:
+        """Wait long enough for the server's watch caches and informers to see the latest write."""
+        time.sleep(0.08)
+
+    def clean_up(self) -> None:
+        """Delete what would affect later sequences: cluster-scoped objects, and Services."""
+        self._end = self.revision()
+        for path in reversed(self._made):
+            if "/namespaces/" not in path or "/services/" in path:
+                self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
+                self.unrecorded("DELETE", path)
+                while self.unrecorded("GET", path)[0] == 200:
+                    self.let_caches_follow()
+                    self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
+        if any("/customresourcedefinitions/" in path for path in self._made):
+            self.let_others_write()
+        self._connection.close()
+
+    def line(self) -> str:
+        """Wait for the watches to end, and return the sequence as a line of a recording."""
+        for response, stream, until in self._watches:
+            events = [json.loads(line) for line in stream.read().splitlines()]
+            if response["code"] != 200:
+                response["body"] = events[0]
+                continue
+            response["events"] = [
+                as_recorded_event(each, whole=not until)
+                for each in events
+                if int(each["object"]["metadata"].get("resourceVersion", 0)) <= (until or self._end)
+                and not _is_periodic_bookmark(each)
+            ]
+        steps = [
+            {side: self._renamed(step[side], side == "request") for side in step}
+            for step in self._steps
+        ]
+        data = {"id": self.namespace, "release": self.server.release, "steps": steps}
+        data |= {"plugins": self.server.plugins} if self.server.plugins else {}
+        return _UID.sub(self._uid, json.dumps(data, separators=(",", ":"))) + "\n"
+
+    def _uid(self, found: re.Match[str]) -> str:
+        return self._uids.setdefault(found[0], f"uid-{len(self._uids) + 1}")
+
+    def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
+        if isinstance(value, dict):
+            kept = (name for name in value if is_sent or name not in self._left_out)
+            renamed = {name: self._renamed(value[name], is_sent, name) for name in kept}
+            return renamed if is_sent else renamed | relative_deletion_time(value)
+        if isinstance(value, list):
+            return [self._renamed(item, is_sent) for item in value]
+        if not isinstance(value, str) or (is_sent and value.startswith(_CLIENT_TIME_PREFIX)):
+            return value
+        if key == "resourceVersion" and is_numeric_version(value) and value != "0":
+            return str(int(value) - self._base)
+        return TIME_PLACEHOLDER if TIME.match(value) else value
+
+
+def _is_periodic_bookmark(event: Any) -> bool:
+    """Return whether the event is a periodic bookmark, not the one after the initial events."""
+    return event["type"] == "BOOKMARK" and "annotations" not in event["object"]["metadata"]

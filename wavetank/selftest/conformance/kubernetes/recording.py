@@ -1,0 +1,151 @@
+"""The recording format of API requests and responses: JSON Lines, plain or gzipped.
+
+Each line is a sequence with ``id`` and ``steps``. A step has a ``request`` (method, path, params,
+body, contentType) and a ``response`` (code, body; events for the method WATCH).
+
+In sequences that were written rather than recorded, ``source`` cites where the responses come from.
+The method COMPACT compacts etcd to the latest revision and restarts the API server. The method
+OTHERS gives the resourceVersion up to which the real server's internal controllers have written.
+A response that is marked ``"verbatim": true`` has its message compared too.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.model.apiserver.admission.config import plugins
+from wavetank.selftest.conformance.json_lines import read_json_lines
+
+OTHERS = "OTHERS"
+SECOND = "SECOND"
+"""The method of a step in which the server's clock advances to another second."""
+TEXT = "$text"
+"""The only key of a body that is sent as literal text."""
+
+
+def text_of_body(body: Any) -> str:
+    """Return the text to send for the body of a step."""
+    if isinstance(body, dict) and TEXT in body:
+        return str(body[TEXT])
+    return "" if body is None else json.dumps(body, separators=(",", ":"))
+
+
+COMPACT, HOLD, RELEASE, LAG, FOLLOW, TYPED = "COMPACT", "HOLD", "RELEASE", "LAG", "FOLLOW", "TYPED"
+"""Further methods of steps that are not requests.
+
+At HOLD, the request after the next RELEASE starts, and waits before it writes a key that contains
+the step's path. From LAG to FOLLOW the server's caches receive no events. From TYPED on, requests
+are also sent through the typed interface that the model's controllers use.
+"""
+OPEN = "OPEN"
+"""The method of a watch that stays open until the end. Its events contain whole objects."""
+
+
+@frozen
+class Step:
+    """A request and its response.
+
+    - ``method``, ``path``, ``params``, ``body``, ``content_type``: the request. ``body`` is None if
+      it has none.
+    - ``code``, ``answer``, ``events``: the status code, the response body, and a watch's events.
+    - ``warnings``: the fields that warnings were about, or None if that was not recorded.
+    - ``verbatim``: whether the message is compared too.
+    - ``differs``: whether the model is known to respond differently.
+    """
+
+    method: str
+    path: str
+    params: dict[str, str]
+    body: Any
+    content_type: str
+    code: int
+    answer: Any
+    events: tuple[Any, ...]
+    warnings: list[str] | None = None
+    verbatim: bool = False
+    differs: bool = False
+
+
+def warning_fields(header: str) -> list[str]:
+    """Return the field that each warning in a Warning header is about, without the message."""
+    return sorted(each.partition(":")[0].strip('", ') for each in header.split('299 - "')[1:])
+
+
+@frozen
+class RequestSequence:
+    """The requests sent to one new namespace.
+
+    - ``name``, ``line``: the sequence's name and its line in the file.
+    - ``steps``: its steps, in order.
+    - ``release``: the server's release, if ``--record`` made it. That server had no other writers.
+    - ``plugins``: changes to the default admission plugins.
+    """
+
+    name: str
+    line: int
+    steps: tuple[Step, ...]
+    release: str = ""
+    plugins: str = ""
+
+
+def read_recording(path: Path) -> Iterator[RequestSequence]:
+    """Yield the sequences of a file. Raises :class:`BadInput` with the file and line."""
+    for number, data in read_json_lines(path, "one recorded sequence"):
+        yield parse_sequence(data, f"{path}:{number}", number)
+
+
+def parse_sequence(data: Any, at: str = "", number: int = 1) -> RequestSequence:
+    """Parse a line of a recording. Raises :class:`BadInput` with the location ``at``."""
+    if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
+        raise BadInput(f"{at}: expected an object with id and steps")
+    steps = tuple(
+        _parse_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"])
+    )
+    name, release = str(data.get("id", number)), str(data.get("release", ""))
+    parse_plugins(plugin_changes := str(data.get("plugins", "")), at)
+    return RequestSequence(name, number, steps, release, plugin_changes)
+
+
+def parse_plugins(said: str, at: str = "") -> tuple[str, ...]:
+    """Return the enabled admission plugins for ``+ServiceAccount -Priority``. Raises
+    :class:`BadInput`.
+    """
+    on = [word.removeprefix("+") for word in said.split() if word[0] != "-"]
+    try:
+        return plugins(on, [word[1:] for word in said.split() if word[0] == "-"])
+    except ValueError as error:
+        raise BadInput(f"{at}: {error}") from None
+
+
+def _parse_step(data: Any, at: str) -> Step:
+    request = data.get("request") if isinstance(data, dict) else None
+    response = data.get("response") if isinstance(data, dict) else None
+    if not isinstance(request, dict) or not isinstance(response, dict):
+        raise BadInput(f"{at}: expected an object with request and response")
+    method, path, code = request.get("method"), request.get("path"), response.get("code")
+    if not isinstance(method, str) or not isinstance(path, str) or not isinstance(code, int):
+        found = short_repr([method, path, code])
+        raise BadInput(f"{at}: expected a method, a path and a code, found {found}")
+    params = request.get("params") or {}
+    events = response.get("events") or []
+    if not isinstance(params, dict) or not isinstance(events, list):
+        raise BadInput(f"{at}: expected params as an object, and events as a list")
+    return Step(
+        method,
+        path,
+        {str(key): str(value) for key, value in params.items()},
+        request.get("body"),
+        str(request.get("contentType") or "application/json"),
+        code,
+        response.get("body"),
+        tuple(events),
+        response.get("warnings"),
+        response.get("verbatim") is True,
+        response.get("differs") is True,
+    )

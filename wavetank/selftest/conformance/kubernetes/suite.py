@@ -1,0 +1,81 @@
+"""The ``apiserver`` suite: recorded requests to a kube-apiserver, compared response by response."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.invariants.plurals import format_count
+from wavetank.model.apiserver.release import RELEASES, V1_20, Release
+from wavetank.selftest.conformance.kubernetes.recording import RequestSequence, read_recording
+from wavetank.selftest.conformance.kubernetes.replay import RequestResult, replay_sequence
+from wavetank.selftest.conformance.suite import Report, Suite
+
+
+class ApiServerSuite(Suite[RequestSequence, RequestResult]):
+    """A case is a sequence of requests, with one result per request.
+
+    ``release`` overrides the release named in the recording. With ``http``, each sequence is sent
+    to a new ``wavetank serve`` server on 127.0.0.1.
+    """
+
+    fields = frozenset({"steps"})
+    case_noun, result_noun = ("sequence", "sequences"), ("request", "requests")
+    json_keys = ("sequences", "requests", "agree", "differ", "seconds", "differences")
+
+    def __init__(self, release: str | None = None, http: bool = False) -> None:
+        self.release, self.http = None if release is None else _release_named(release), http
+
+    def release_for(self, recorded: str) -> Release:
+        """Return the release to model for a sequence that names this release, or none ("")."""
+        return self.release or _release_named(recorded or V1_20.name)
+
+    def read(self, path: Path) -> Iterator[RequestSequence]:
+        return read_recording(path)
+
+    def run(self, case: RequestSequence) -> tuple[RequestResult, ...]:
+        release = self.release_for(case.release)
+        if not self.http:
+            return replay_sequence(case, release)
+        try:
+            from wavetank.selftest.conformance.kubernetes.over_http import serve_api_server
+        except ModuleNotFoundError as error:
+            if error.name != "h11":
+                raise
+            raise BadInput("--http needs h11, which is not installed: pip install h11") from None
+        with serve_api_server(release) as server:
+            return replay_sequence(case, release, server)
+
+    def table(self, report: Report[RequestSequence, RequestResult]) -> list[dict[str, Any]]:
+        total = Counter((each.kind, each.verb) for each in report.results)
+        differ = Counter((each.kind, each.verb) for each in report.differing)
+        return [
+            {"kind": key[0], "verb": key[1], "agree": count - differ[key], "differ": differ[key]}
+            for key, count in sorted(total.items())
+        ]
+
+    def summary(self, report: Report[RequestSequence, RequestResult]) -> str:
+        known = _count_known(report)
+        note = f"not compared: {format_count(known, 'request')} marked as known to differ\n"
+        return (note if known else "") + super().summary(report)
+
+    def as_json(self, report: Report[RequestSequence, RequestResult]) -> Any:
+        more = {"by_verb_and_kind": self.table(report), "known": _count_known(report)}
+        return super().as_json(report) | more
+
+
+def _count_known(report: Report[RequestSequence, RequestResult]) -> int:
+    return sum(step.differs for sequence, _ in report.runs for step in sequence.steps)
+
+
+def _release_named(name: str) -> Release:
+    if name not in RELEASES:
+        name, known = truncate_name(name), ", ".join(sorted(RELEASES))
+        raise BadInput(
+            f"unknown release {name!r}{did_you_mean(name, RELEASES)}; choose --release from: "
+            f"{known}"
+        )
+    return RELEASES[name]

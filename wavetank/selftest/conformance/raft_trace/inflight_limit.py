@@ -1,0 +1,57 @@
+"""Infers a leader's limit of inflight messages per follower from a trace.
+
+A small limit is visible when it is reached: the leader then has a new entry or commit index and
+does not send it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+
+from wavetank.model.raft.message import MessageType
+from wavetank.model.sorts import MemberId
+from wavetank.selftest.conformance.raft_trace.event import Event
+
+DEFAULT_MAX_INFLIGHT = 256
+"""The etcd server's own limit (``maxInflightMsgs``)."""
+
+Pair = tuple[MemberId, MemberId]
+
+
+def infer_max_inflight(events: Sequence[Event]) -> tuple[int, ...]:
+    """Return the largest number of unacknowledged appends at which a leader withheld an update.
+
+    The result is empty if it never withheld one with appends in flight.
+    """
+    waiting: dict[Pair, list[int]] = defaultdict(list)
+    withheld: set[Pair] = set()
+    commit: dict[MemberId, int] = {}
+    limits: set[int] = set()
+    for event in events:
+        node, message = event.node, event.message
+        own = [pair for pair in waiting if pair[0] == node]
+        if event.name == "Ready" or event.name.startswith("Receive"):
+            limits.update(len(waiting[pair]) for pair in own if pair in withheld)
+            withheld.difference_update(own)
+        if event.name == "BecomeLeader":
+            for pair in own:
+                del waiting[pair]
+        if event.commit > commit.get(node, 0):
+            commit[node] = event.commit
+            withheld.update(own)
+        if message is None:
+            continue
+        if message.type == MessageType.APP.value and message.entries and message.source == node:
+            pair = (node, message.target)
+            if waiting[pair] and message.index < waiting[pair][-1]:
+                waiting[pair].clear()  # the earlier appends count as lost and are sent again
+            waiting[pair].append(message.index + message.entries)
+            withheld.discard(pair)
+        elif event.name == "SendAppendEntriesResponse" and message.target == node:
+            withheld.update(own)
+        elif event.name == "ReceiveAppendEntriesResponse" and not message.reject:
+            pair = (node, message.source)
+            waiting[pair] = [last for last in waiting[pair] if last > message.index]
+    most = max(limits, default=0)
+    return (most,) if most else ()

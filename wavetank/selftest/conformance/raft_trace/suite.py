@@ -1,0 +1,62 @@
+"""The ``trace`` suite: state traces of etcd-io/raft, validated event by event."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.read import read_trace
+from wavetank.selftest.conformance.raft_trace.validate import Assumptions, validate
+from wavetank.selftest.conformance.raft_trace.verdict import (
+    TraceResult,
+    TraceStatus,
+    format_summary,
+)
+from wavetank.selftest.conformance.suite import Report, Suite
+
+TraceFile = tuple[str, tuple[Event, ...]]
+"""The name of a file and its events."""
+
+
+class TraceSuite(Suite[TraceFile, TraceResult]):
+    """A case is a trace. If ``skipped`` is given, events with unknown names are counted in it."""
+
+    suffixes = (".ndjson",)
+    case_noun = result_noun = ("trace", "traces")
+
+    def __init__(
+        self, assumptions: Assumptions | None = None, skipped: Counter[str] | None = None
+    ) -> None:
+        self.assumptions, self.skipped = assumptions or Assumptions(), skipped
+
+    def find_files(self, path: Path) -> list[Path]:
+        files = sorted(path.glob("*.ndjson")) if path.is_dir() else [path]
+        if not files:
+            raise BadInput(f"{path}: no .ndjson files in this directory; expected state traces")
+        return files
+
+    def read(self, path: Path) -> list[TraceFile]:
+        return [(str(path), read_trace(str(path), self.skipped))]
+
+    def run(self, case: TraceFile) -> list[TraceResult]:
+        file, events = case
+        return [validate(events, file, self.assumptions)]
+
+    def summary(self, report: Report[TraceFile, TraceResult]) -> str:
+        """Return a line for each trace and, if there are several, a line with the totals."""
+        verdicts = report.results
+        lines = list(map(format_summary, verdicts))
+        if len(verdicts) > 1:
+            counts = Counter(each.outcome for each in verdicts)
+            totals = ", ".join(f"{counts[status]} {status.value}" for status in TraceStatus)
+            events = sum(each.events for each in verdicts)
+            lines.append(
+                f"{len(verdicts)} traces: {totals}; {events:,} events, {report.seconds:.1f} s"
+            )
+        return "\n".join(lines)
+
+    def as_json(self, report: Report[TraceFile, TraceResult]) -> Any:
+        return [each.as_json() for each in report.results]

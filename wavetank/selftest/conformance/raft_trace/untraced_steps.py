@@ -1,0 +1,243 @@
+"""Untraced steps that a node may have taken just before an event.
+
+An untraced step is taken as late as possible, when an event requires it. If its timing would have
+changed the state but not the trace, there is a variant that models it as taken earlier. Each level
+is tried only if the previous one explains nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.model.evolve import evolve
+from wavetank.model.raft.message import Message, MessageType
+from wavetank.model.raft.node import NONE, Role
+from wavetank.model.raft.progress import Progress, ProgressState, become_probe
+from wavetank.model.raft.read import may_serve_reads
+from wavetank.model.raft.transfer import abort_transfer
+from wavetank.model.sorts import Index, MemberId
+from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.inputs import StepContext
+from wavetank.selftest.conformance.raft_trace.member import (
+    Member,
+    advance,
+    compact_log,
+    deliver_message,
+    with_node,
+)
+
+Members = Iterator[Member]
+
+
+def levels(member: Member, here: StepContext) -> Iterator[list[Member]]:
+    """Yield the node as it is, then its states after one untraced step, then after two."""
+    yield [member]
+    first = list(_after_one_step(member, here))
+    yield first
+    yield [twice for once in first for twice in _after_one_step(once, here)]
+
+
+def _after_one_step(member: Member, here: StepContext) -> Members:
+    yield from after_advance(member, here)
+    yield from as_pre_candidate(member, here)
+    yield from with_size_limit(member, here)
+    yield from after_lease_expiry(member)
+    yield from with_step_down_on_removal(member, here)
+    if member.node.role is Role.LEADER:
+        yield from after_transport_reports(member, here)
+        yield from after_compaction(member, here)
+        yield from after_transfer_timeout(member)
+        yield from during_transfer(member)
+        yield from after_quorum_check(member, here)
+        yield from with_pending_reads(member, here)
+
+
+def after_advance(member: Member, here: StepContext) -> Members:
+    """Yield the node after Advance, if that writes no event."""
+    if member.out:
+        after, events = advance(member, here.dialect)
+        if not events:
+            yield after
+
+
+def as_pre_candidate(member: Member, here: StepContext) -> Members:
+    """Yield the node after its election timer has fired, which is not traced with PreVote."""
+    node = member.node
+    if node.config.pre_vote and here.event.role == "StatePreCandidate":
+        after, events = deliver_message(
+            member, Message(MessageType.HUP, node.id, node.id), here.dialect
+        )
+        if not events and after.node is not node:
+            yield after
+
+
+def events_of_step(here: StepContext) -> Iterator[Event]:
+    """Yield the events that the node writes in one step from here, as far as the trace shows."""
+    yield here.event
+    for event in here.coming[1:]:
+        if event.name in ("Ready", "InitState") or event.name.startswith("Receive"):
+            return
+        yield event
+
+
+def with_size_limit(member: Member, here: StepContext) -> Members:
+    """Yield the node with a message size limit. The trace shows entry counts, not sizes."""
+    if member.node.role is Role.FOLLOWER:
+        return
+    counts = set()
+    for event in events_of_step(here):
+        message = event.message
+        if message is not None and message.type == MessageType.APP.value and message.entries:
+            counts.add(message.entries)
+    for count in sorted(counts):
+        config = evolve(member.node.config, entries_max=count)
+        yield with_node(member, evolve(member.node, config=config))
+
+
+def after_lease_expiry(member: Member) -> Members:
+    """Yield the node after the leader's lease has expired without contact."""
+    node = member.node
+    if node.config.check_quorum and node.election_elapsed < node.config.election_timeout:
+        yield with_node(member, evolve(node, election_elapsed=node.config.election_timeout))
+
+
+def with_step_down_on_removal(member: Member, here: StepContext) -> Members:
+    """Yield the leader configured to step down when it is removed."""
+    node = member.node
+    if here.event.name == "ApplyConfChange" and node.role is Role.LEADER:
+        config = evolve(node.config, step_down_on_removal=True)
+        yield with_node(member, evolve(node, config=config))
+
+
+def after_transport_reports(member: Member, here: StepContext) -> Members:
+    """Yield the leader after the transport has reported unreachable peers or a snapshot's
+    status.
+    """
+    node = member.node
+    if here.event.name in ("Ready", "Advance", "BecomeFollower"):
+        return
+    lost: list[MemberId] = []
+    for peer, progress in _followers(member):
+        if progress.state is ProgressState.SNAPSHOT:
+            for reject in (False, True):
+                message = Message(MessageType.SNAP_STATUS, peer, node.id, reject=reject)
+                yield deliver_message(member, message, here.dialect)[0]
+        elif progress.state is ProgressState.REPLICATE:
+            lost.append(peer)
+    for peer in lost:
+        yield _unreachable(member, [peer], here)
+        yield from _unreachable_before(member, peer)
+    if len(lost) > 1:
+        yield _unreachable(member, lost, here)
+
+
+def _followers(member: Member) -> Iterator[tuple[MemberId, Progress]]:
+    for peer, progress in member.node.progress.items():
+        if peer != member.node.id:
+            yield peer, progress
+
+
+def _unreachable(member: Member, peers: list[MemberId], here: StepContext) -> Member:
+    for peer in peers:
+        message = Message(MessageType.UNREACHABLE, peer, member.node.id)
+        member, _ = deliver_message(member, message, here.dialect)
+    return member
+
+
+def _unreachable_before(member: Member, peer: MemberId) -> Members:
+    """Yield the leader as if the report preceded its latest message, which was then an identical
+    probe.
+    """
+    progress: Progress = member.node.progress[peer]
+    if len(progress.inflights) == 1:
+        probed = evolve(become_probe(progress), paused=True, sent_commit=progress.sent_commit)
+        node = evolve(member.node, progress=member.node.progress.set(peer, probed))
+        yield with_node(member, node)
+
+
+def after_compaction(member: Member, here: StepContext) -> Members:
+    """Yield the leader after a log compaction, so that it sends a snapshot or nothing at all.
+
+    The compaction index is not traced. Both the lowest required and the highest possible index are
+    tried.
+    """
+    snapshots = [
+        e.message.entries
+        for e in events_of_step(here)
+        if e.message is not None and e.message.type == MessageType.SNAP.value
+    ]
+    followers = [progress for _, progress in _followers(member)]
+    if snapshots:
+        index = max(snapshots)
+        ends = {index, *(p.next for p in followers), *(p.match + 1 for p in followers)}
+        ends |= {1 + previous for previous in _previous_indexes(member, here)}
+        places = [(index, end) for end in sorted(ends) if end <= index]
+    else:
+        # A follower that has not been active recently is sent no snapshot.
+        places = [(p.next, p.next) for p in followers if not p.active]
+        message = here.event.message
+        if message is not None and here.event.name == "ReceiveAppendEntriesResponse":
+            # Nor is one that has installed a snapshot that the log no longer reaches.
+            places.append((message.index + 1, message.index + 1))
+    for index, end in dict.fromkeys(places):
+        shorter = compact_log(member, Index(index), Index(end))
+        if shorter is not None and shorter.node is not member.node:
+            yield shorter
+
+
+def _previous_indexes(member: Member, here: StepContext) -> Iterator[Index]:
+    """Yield the indexes that the log would need to contain to send a MsgApp instead."""
+    message = here.event.message
+    if message is None or not here.event.name.startswith("Receive"):
+        return
+    for sent in here.network.matching(message):
+        for event in deliver_message(member, sent.message, here.dialect)[1]:
+            if event.message is not None and event.message.type == MessageType.APP.value:
+                yield event.message.index
+
+
+def after_transfer_timeout(member: Member) -> Members:
+    """Yield the leader after a leadership transfer has timed out."""
+    node = abort_transfer(member.node)
+    if node is not member.node:
+        yield with_node(member, node)
+
+
+def during_transfer(member: Member) -> Members:
+    """Yield the leader during a leadership transfer, which delays leaving a joint configuration."""
+    node = member.node
+    if node.configuration.auto_leave and node.transferee == NONE:
+        for peer in node.configuration.voters:
+            if peer != node.id:
+                yield with_node(member, evolve(node, transferee=peer))
+                return
+
+
+def after_quorum_check(member: Member, here: StepContext) -> Members:
+    """Yield the leader after a quorum check that found the quorum active."""
+    node = member.node
+    if node.config.check_quorum:
+        asked = Message(MessageType.CHECK_QUORUM, node.id, node.id)
+        after, events = deliver_message(member, asked, here.dialect)
+        if not events and after.node is not node:
+            yield after
+
+
+def with_pending_reads(member: Member, here: StepContext) -> Members:
+    """Yield the leader with reads that arrived before it could serve any.
+
+    Once it commits an entry, it resumes those reads by sending heartbeats.
+    """
+    node = member.node
+    if here.event.name != "ReceiveAppendEntriesResponse" or may_serve_reads(node):
+        return
+    targets = [
+        e.message.target
+        for e in events_of_step(here)
+        if e.message is not None and e.message.type == MessageType.HEARTBEAT.value
+    ]
+    reads = 0 if not targets else targets.count(targets[0])
+    for number in range(1, reads + 1):
+        read = Message(MessageType.READ_INDEX, node.id, node.id, context=f"read {number}")
+        member, _ = deliver_message(member, read, here.dialect)
+        yield member

@@ -1,0 +1,179 @@
+"""Serves a scene's store over HTTP on 127.0.0.1, with as much of the API as the programs use."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Condition
+from typing import Any
+from urllib.parse import unquote
+
+from wavetank.model.api.rows import KINDS
+from wavetank.selftest.conformance.kubernetes.record.real_server import KIND_BY_PLURAL
+from wavetank.selftest.conformance.scenes.metrics import GROUPS, metric_items
+from wavetank.selftest.conformance.scenes.store import SceneStore, merge_patch
+
+_PATH = re.compile(r"/(?:api|apis/(?=[^/]+/v))/?((?:[^/]+/)??v\w+)(?:/namespaces/([^/]+))?/?(.*)")
+_DISCOVERABLE_KINDS = {"v1": ("Pod", "Service"), "apps/v1": ("Deployment",)} | dict.fromkeys(
+    GROUPS, ("Pod",)
+)
+_REASONS = {404: "NotFound", 409: "Conflict"}
+_FIBRE_CHANNEL_PREFIX = "kubernetes.io/fc/"
+"""The name prefix of Fibre Channel volumes, which need no attacher. The model uses only the part in
+brackets after it.
+"""
+
+
+class FakeApiServer(ThreadingHTTPServer):
+    """A fake API server for ``store``, which ``lock`` protects.
+
+    - ``stirred``: the time of the latest request or event.
+    - ``did``: the time of the program's latest action.
+    - ``is_watched``: whether the program has opened a watch.
+    """
+
+    request_queue_size = 64
+
+    def __init__(self, store: SceneStore) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.store, self.lock = store, Condition()
+        self.stirred = self.did = time.time()
+        self.is_watched = self.is_over = False
+
+    def answer(self, method: str, target: str, body: Any) -> tuple[int, Any]:
+        """Return the status code and body for any request except a watch."""
+        path, _, query = target.partition("?")
+        if not (found := _PATH.match(path)):
+            return 200, _groups(path)
+        version, space, rest = found.groups()
+        if not rest:
+            return 200, _resources(version)
+        plural, name, part, *_ = f"{rest}//".split("/")
+        objects = list(self.store.objects.values())
+        if version in GROUPS:
+            items = metric_items(objects, rest.split("/"), query.partition("app=")[2].split("&")[0])
+            return 200, {"apiVersion": version, "kind": GROUPS[version], "items": items}
+        if plural == "events":
+            return 201, body
+        kind = KIND_BY_PLURAL.get(plural, "")
+        verb = {"GET": "get" if name else "list", "DELETE": "delete", "POST": "bind"}.get(
+            method, "update"
+        )
+        verb, key = "status" if part == "status" else verb, f"{space}/{name}" if space else name
+        self.lock.wait_for(lambda: self.is_over or (verb, name) not in self.store.held)
+        if part == "scale":
+            body = merge_patch({"spec": {"replicas": 0}}, body)
+        if method == "PATCH" or part == "scale":
+            body = merge_patch(self.store.objects.get((kind, key)), body)
+        code, obj = self.store.ask(verb, kind, key, body)
+        self.did = time.time()
+        if verb not in ("get", "list"):
+            self.lock.notify_all()
+        if obj is None:
+            failure = {"status": "Failure", "code": code, "reason": _REASONS.get(code, "")}
+            return code, {"apiVersion": "v1", "kind": "Status"} | failure
+        if verb == "list":
+            items = [each for each in obj if _is_selected(each, query)]
+            return 200, {
+                "metadata": {"resourceVersion": str(len(self.store.events))},
+                "items": items,
+            }
+        return code, _scale(obj) if part == "scale" else obj
+
+
+def _groups(path: str) -> Any:
+    if path == "/api":
+        return {"versions": ["v1"]}
+    versions = [
+        {"groupVersion": each, "version": each.split("/")[1]}
+        for each in _DISCOVERABLE_KINDS
+        if "/" in each
+    ]
+    return {
+        "groups": [
+            {"name": e["groupVersion"].split("/")[0], "versions": [e], "preferredVersion": e}
+            for e in versions
+        ]
+    }
+
+
+def _resources(version: str) -> Any:
+    rows = [
+        {"name": KINDS[e].plural, "kind": e, "namespaced": True}
+        for e in _DISCOVERABLE_KINDS.get(version, ())
+    ]
+    scale = {"name": "deployments/scale", "kind": "Scale", "group": "autoscaling", "version": "v1"}
+    return {"groupVersion": version, "resources": [*rows, scale] if "apps" in version else rows}
+
+
+def _scale(obj: Any) -> Any:
+    spec = {"replicas": obj["spec"]["replicas"]}
+    status = (
+        spec
+        | obj.get("status", {})
+        | {"selector": f"app={obj['spec']['selector']['matchLabels']['app']}"}
+    )
+    return obj | {"apiVersion": "autoscaling/v1", "kind": "Scale", "spec": spec, "status": status}
+
+
+def _is_selected(obj: Any, query: str) -> bool:
+    """Return whether the object passes the field selector. A scheduler selects non-terminal
+    pods.
+    """
+    return bool(obj) and f"status.phase!={obj.get('status', {}).get('phase')}" not in query
+
+
+def _encode(data: Any) -> bytes:
+    def in_full(told: re.Match[str]) -> str:
+        return re.sub(r'"(v\d+)"', rf'"{_FIBRE_CHANNEL_PREFIX}[\1]"', told[0])
+
+    return re.sub(r'"volumes(Attached|InUse)": \[.*?\]', in_full, json.dumps(data)).encode() + b"\n"
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: FakeApiServer
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Log nothing."""
+
+    def _handle(self) -> None:
+        served, target = self.server, unquote(self.path)
+        sent = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        body = json.loads(re.sub(rf"{_FIBRE_CHANNEL_PREFIX}\[(\w+)\]", r"\1", sent) or "{}")
+        with suppress(OSError), served.lock:
+            served.stirred = time.time()
+            if "watch=true" in target:
+                return self._watch(target)
+            code, answer = served.answer(self.command, target, body)
+            self._begin(code)
+            self.wfile.write(_encode(answer))
+            served.stirred = time.time()
+        return None
+
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = _handle  # noqa: N815
+
+    def _begin(self, code: int) -> None:
+        self.send_response(code)
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+
+    def _watch(self, target: str) -> None:
+        """Stream events until the scene ends. A list's resourceVersion is an index into the
+        events.
+        """
+        served, kind = self.server, KIND_BY_PLURAL.get(target.partition("?")[0].rpartition("/")[2])
+        position = int(re.findall(r"resourceVersion=(\d+)", target)[0])
+        self._begin(200)
+        served.is_watched = True
+        while not served.is_over:
+            for type, obj, old in served.store.events[position:]:
+                if obj["kind"] == kind and _is_selected(obj, target):
+                    self.wfile.write(_encode({"type": type, "object": obj}))
+                elif obj["kind"] == kind and _is_selected(old, target):
+                    self.wfile.write(_encode({"type": "DELETED", "object": old}))
+                served.stirred = time.time()
+            position = len(served.store.events)
+            served.lock.wait()

@@ -1,0 +1,181 @@
+"""Records a scene on a real program that is started for that scene alone. Requires Linux.
+
+The next move is made when the program has been silent for a while and none of its threads is
+runnable. A scheduler's cycles and scores are read from its log.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Generator, Sequence
+from contextlib import ExitStack, closing
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.processes import free_ports
+from wavetank.selftest.conformance.kubernetes.record.real_server import (
+    RealApiServer,
+    add_scores,
+    require_programs,
+    serve_in_thread,
+)
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON
+from wavetank.selftest.conformance.recorder import Script, component, run_scripts
+from wavetank.selftest.conformance.scenes.effects import (
+    ALWAYS_RUN_PLUGINS,
+    CYCLE,
+    INVALID_CONFIG,
+    sort_effects,
+    with_scores,
+)
+from wavetank.selftest.conformance.scenes.fake_api_server import FakeApiServer
+from wavetank.selftest.conformance.scenes.roles import QUEUES_ROLE, ROLES
+from wavetank.selftest.conformance.scenes.store import SceneStore
+
+QUIET_SECONDS, STARTUP_QUIET_SECONDS, TIMEOUT_SECONDS = 0.4, 2.0, 90
+"""Seconds of silence required after a move and after the start, and the timeout for both."""
+
+MAX_CONCURRENT, START_INTERVAL = 60, 0.7
+"""Maximum number of programs that run concurrently, and the seconds between their starts."""
+
+_CYCLE = re.compile(r'"Attempting to schedule pod" .*?pod="\w+/(.+?)"')
+_EVALUATED = re.compile(
+    r'evaluation_total\{extension_point="(Filter|Score)",plugin="(\w+)".* (\d+)'
+)
+
+
+class _RunningProgram:
+    """The running program of one scene."""
+
+    def __init__(self, served: FakeApiServer, programs: Path, scene: Any, folder: Path) -> None:
+        self.served, self.last = served, ""
+        self.scores: dict[str, Any] = {}
+        self.moved = time.time()
+        (self.port,) = free_ports(1) if scene["role"] == QUEUES_ROLE else (0,)
+        role, config = ROLES[scene["role"]], None
+        flags = [f"--master=http://127.0.0.1:{served.server_port}", *role.options]
+        flags.append("--authorization-always-allow-paths=/metrics")
+        if role.program == "kube-scheduler":
+            config = {"clientConnection": {"contentType": JSON}, "parallelism": 1} | scene["config"]
+        else:
+            flags += [f"--kube-api-content-type={JSON}", "--feature-gates=WatchListClient=false"]
+        options: dict[str, Any] = {"on_line": self.parse_line, "env": {"GOGC": "400"}}
+        self.process = component(
+            programs / role.program, folder, *flags, port=self.port, config=config, **options
+        )
+
+    def parse_line(self, line: str) -> None:
+        """Extract a scheduling cycle or a score from one line of the program's log."""
+        self.last = line
+        if found := _CYCLE.search(line):
+            with self.served.lock:
+                self.served.store.done.append(CYCLE + found[1])
+                self.served.stirred = self.served.did = time.time()
+        add_scores(self.scores, line)
+
+    def settle(self, quiet: float = QUIET_SECONDS) -> Script:
+        """Wait until the program is idle. Raises ``BadInput`` if it exits or stays busy."""
+        until, calm = time.time() + TIMEOUT_SECONDS, 0
+        while calm < 2:
+            yield max(time.time() + 0.05, self.served.stirred + quiet)
+            self.process.check_running()
+            if time.time() > until:
+                raise self.process.error(f"is still busy after {TIMEOUT_SECONDS} s")
+            threads = Path(f"/proc/{self.process.pid}/task").iterdir()
+            sleeps = all(b") S " in (each / "stat").read_bytes() for each in threads)
+            is_silent = self.served.is_watched and time.time() > self.served.stirred + quiet
+            calm = calm + 1 if sleeps and is_silent else 0
+
+    def play(self, move: list[Any]) -> Script:
+        """Make a move. For ``next``, return ``after`` how many seconds the program acted again."""
+        served, store, timing = self.served, self.served.store, {}
+        if move[0] == "wait":
+            self.moved += move[1]
+            while time.time() < self.moved and self.process.exit_code is None:
+                yield min(time.time() + 1, self.moved)
+        elif move[0] == "next":
+            done, did = len(store.done), served.did
+            while len(store.done) == done and time.time() < did + move[1]:
+                if self.process.exit_code is not None:
+                    break
+                yield time.time() + 0.1
+            timing["after"] = round(served.did - did, 1) if len(store.done) > done else move[1]
+            store.now, self.moved = int(served.did), served.did
+        with served.lock:
+            store.move(move)
+            served.stirred = time.time()
+            self.moved = self.moved if move[0] in ("wait", "next") else served.stirred
+            served.lock.notify_all()
+        yield from self.settle()
+        return timing
+
+
+def record_scenes(programs: Path, scenes: Sequence[Any]) -> Generator[Any, None, None]:
+    """Yield each finished scene, with the effects (``done``) of its lines. Raises ``BadInput``."""
+    require_programs(programs, *sorted({ROLES[each["role"]].program for each in scenes}))
+    scripts = [
+        (time.time() + place * START_INTERVAL, _record(programs, scene))
+        for place, scene in enumerate(scenes)
+    ]
+    with closing(run_scripts(scripts, max_concurrent=MAX_CONCURRENT)) as steps:
+        yield from filter(None, steps)
+
+
+def record_scene(programs: Path, scene: Any) -> Any:
+    """Return the recording of one scene."""
+    (recording,) = record_scenes(programs, [scene])
+    return recording
+
+
+def _record(programs: Path, scene: Any) -> Script:
+    store, lines = SceneStore(int(time.time())), []
+    for move in scene["lines"][0]["moves"]:
+        store.move(move)
+    with TemporaryDirectory() as folder, ExitStack() as ending:
+        ending.enter_context(serve_in_thread(served := FakeApiServer(store)))
+        ending.callback(_end_watches, served)
+        take = _RunningProgram(served, programs, scene, Path(folder))
+        ending.enter_context(take.process)
+        try:
+            yield from take.settle(STARTUP_QUIET_SECONDS)
+        except BadInput:
+            if not re.search("Invalid value|Required value|initializing profiles", take.last):
+                raise
+            return scene | {"lines": [scene["lines"][0] | {"done": [INVALID_CONFIG]}]}
+        evaluated: set[tuple[str, ...]] = set()
+        for number, line in enumerate(scene["lines"]):
+            timing = {}
+            for move in line["moves"]:
+                if number or move[0] == "next":
+                    timing = yield from take.play(move)
+            with served.lock:
+                done = sort_effects(with_scores(store.done, take.scores))
+                store.done, take.scores = [], {}
+            counted = _read_scheduler_metrics(take.port, folder, evaluated) if take.port else {}
+            lines.append(line | counted | {"done": done} | (timing if number else {}))
+    return scene | {"lines": lines}
+
+
+def _read_scheduler_metrics(
+    port: int, folder: str, evaluated: set[tuple[str, ...]]
+) -> dict[str, Any]:
+    """Return the pods in each of the ``queues``, and the plugins run (``asked``) since the previous
+    call.
+    """
+    with closing(RealApiServer(port, "", f"{folder}/kube-scheduler.crt", "").connect()) as asking:
+        asking.request("GET", "/metrics")
+        text = asking.getresponse().read().decode()
+    found = re.findall(r'scheduler_pending_pods\{queue="(\w+)"\} ([1-9]\d*)', text)
+    new = set(_EVALUATED.findall(text)) - evaluated
+    evaluated |= new
+    asked = {f"{point} {plugin}" for point, plugin, _ in new}.difference(ALWAYS_RUN_PLUGINS)
+    return {"queues": {name: int(count) for name, count in found}, "asked": sorted(asked)}
+
+
+def _end_watches(served: FakeApiServer) -> None:
+    with served.lock:
+        served.is_over = True
+        served.lock.notify_all()

@@ -1,0 +1,218 @@
+"""Replays a recorded scene on the model's controller, and compares its effects and their timing."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from difflib import unified_diff
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.manifests.scheduler_config import parse_scheduler_config
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver import requests
+from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.index import Cache
+from wavetank.model.client.life import due, notice
+from wavetank.model.client.process import Around, Process, hear, reconcile, why_not_reconcile
+from wavetank.model.client.view import View
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.plugin import Plugin
+from wavetank.model.scheduler.profile import prepared
+from wavetank.model.scheduler.queue import profile_for, queue_of
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.model.stored_names import stored_name
+from wavetank.selftest.conformance.scenes.effects import (
+    ALWAYS_RUN_PLUGINS,
+    CYCLE,
+    INVALID_CONFIG,
+    NO_OP_WRITE,
+    READ,
+    sort_effects,
+    with_scores,
+)
+from wavetank.selftest.conformance.scenes.roles import ROLES
+from wavetank.selftest.conformance.scenes.store import SceneStore, merge_patch
+
+START_TIME = 1_800_000_000
+MAX_STEPS = 500
+"""Maximum number of steps within one second. A controller that needs more does not converge."""
+
+EARLY_TOLERANCE = 0.5
+"""Seconds by which the recorder may have noted the start of a real timer too late."""
+
+
+class _SceneReplay:
+    """Runs one modelled process on a store. A scheduler gets an extra plugin that only records
+    scores.
+    """
+
+    def __init__(self, scene: Any) -> None:
+        self.store, self.controller = SceneStore(START_TIME), ROLES[scene["role"]].controller
+        self.scores: dict[str, Any] = {}
+        self._caches = dict.fromkeys((*self.controller.kinds, *self.controller.may_watch), Cache())
+        self.asked: list[str] = []
+        self._heard = 0
+        self._plain: Any = self.controller.start
+        memory = self._plain
+        if self.controller.configured is not None:
+            said = (parse_scheduler_config(scene["config"], "config"),) if scene["config"] else ()
+            self._plain = self.controller.configured(KubeConfig(schedulers=said))
+            notes = Plugin("Notes", score=self._note_scores)
+            is_scored = any(" on " in each for line in scene["lines"] for each in line["done"])
+            memory = evolve(self._plain, plugins=(notes,) if is_scored else ())
+        self.process = Process(self.controller.name, memory)
+
+    def _note_scores(self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> None:
+        profile = profile_for(self._plain, pod)
+        assert profile is not None
+        self.scores[pod.metadata.name] = profile.weighed(pod, nodes, snapshot)
+        asked = {f"Filter {plugin.name}" for plugin, *_ in prepared(profile, pod, snapshot)}
+        asked |= {f"Score {name}" for name, _ in profile.scores(pod, nodes, snapshot)}
+        self.asked = sorted(asked.difference(ALWAYS_RUN_PLUGINS))
+
+    @property
+    def _view(self) -> View:
+        return View(tuple(self._caches), tuple(self._caches.values()), self.store.now)
+
+    def wait(self, seconds: int, *, until_done: bool) -> int:
+        """Advance the clock, or with ``until_done`` only to the next effect. Return the seconds
+        elapsed.
+        """
+        store, began, done = self.store, self.store.now, len(self.store.done)
+        while store.now < began + seconds and not (until_done and len(store.done) > done):
+            store.now = min((began + seconds, *(when for when, _ in self.process.later)))
+            self.process = due(self.process, store.now)
+            self.settle()
+        return store.now - began
+
+    def settle(self) -> None:
+        """Run the process until it can only wait."""
+        for _ in range(MAX_STEPS):
+            self._receive()
+            if not self._is_answered():
+                if why_not_reconcile(self.controller, self.process):
+                    return
+                self._reconcile()
+        self.store.done.append("the component does not converge")
+
+    def queues(self) -> dict[str, int]:
+        """Return the number of pods in each of a scheduler's queues."""
+        where = (queue_of(self.process, self._view, pod) for pod in self._view.list(Pod))
+        return dict(Counter(sorted(e for e in where if e not in ("", "waiting", "binding"))))
+
+    def _reconcile(self) -> None:
+        was = self.process.memory
+        stepped = reconcile(self.controller, self.process, Around(self._view))
+        self.process, now = stepped.process, stepped.process.memory
+        if self.controller.configured is not None:
+            began: Any = stepped.observed[0]
+            had, has = was.assumed.get(began.key), now.assumed.get(began.key)
+            has_failed = now.failed.get(began.key) is not was.failed.get(began.key)
+            is_new = had is None or had.uid != getattr(has or now.failed.get(began.key), "uid", "")
+            if is_new and (has or has_failed):
+                self.store.done.append(CYCLE + began.key.rpartition("/")[2])
+
+    def _receive(self) -> None:
+        for type, data, _ in self.store.events[self._heard :]:
+            if (cache := self._caches.get(data["kind"])) is not None:
+                obj, version = _decode(data)
+                key = key_of(obj)
+                event = WatchEvent(type, obj.kind, key, obj, self._view.get(obj.kind, key), version)
+                self._caches[obj.kind] = (
+                    cache.discard(key)
+                    if type == "DELETED"
+                    else cache.set(key, Cached(obj, version))
+                )
+                self.process = notice(self.controller, self.process, self._view, (event,))
+        self._heard = len(self.store.events)
+
+    def _is_answered(self) -> bool:
+        for number, running in self.process.running.items():
+            (kind, key), (verb, body) = (
+                requests.target_of(running.request),
+                _verb_and_body(running.request),
+            )
+            if (verb, key.rpartition("/")[2]) not in self.store.held:
+                code, data = self.store.ask(verb, kind, key, body)
+                answer = requests.Response(
+                    code, "", "", *((None, 0) if data is None else _decode(data))
+                )
+                self.process = hear(self.process, Around(self._view), number, answer).process
+                return True
+        return False
+
+
+def _decode(data: Any) -> tuple[Any, int]:
+    if isinstance(data, list):
+        return tuple(KeyValue("", obj, at, at, 1) for obj, at in map(_decode, data)), 0
+    obj = decode_object(merge_patch(data, {"metadata": {"resourceVersion": None}}))
+    return obj, int(data["metadata"]["resourceVersion"])
+
+
+def _verb_and_body(request: requests.Request) -> tuple[str, Any]:
+    match request:
+        case requests.Update(obj, version) | requests.UpdateStatus(obj, version):
+            body = merge_patch(encode_object(obj), {"metadata": {"resourceVersion": str(version)}})
+            return "update" if isinstance(request, requests.Update) else "status", body
+        case requests.Bind(_, node, uid):
+            return "bind", merge_patch({"target": {"name": node}}, {"metadata": {"uid": uid}})
+        case requests.Delete(uid=uid):
+            return "delete", merge_patch({}, {"metadata": {"uid": uid}})
+        case _:
+            return stored_name(type(request)).lower(), {}
+
+
+def first_difference(scene: Any) -> str:
+    """Return the first of the :func:`differences`, or ""."""
+    return next(differences(scene), "")
+
+
+def differences(scene: Any) -> Iterator[str]:
+    """Yield a diff for each line of the scene whose effects differ: ``-`` recorded, ``+`` model.
+
+    The model may omit a read or a no-op write, but must not add one.
+    """
+    try:
+        player, late = _SceneReplay(scene), ROLES[scene["role"]].late
+    except BadInput as error:
+        if scene["lines"][0]["done"] != [INVALID_CONFIG]:
+            yield f"{scene['name']}\n+{INVALID_CONFIG}: {error}"
+        return
+    for number, line in enumerate(scene["lines"]):
+        waited = 0
+        for move in line["moves"]:
+            player.store.move(move)
+            if number:  # the first line's objects exist before the program starts
+                player.settle()
+                if move[0] in ("wait", "next"):
+                    waited = player.wait(move[1], until_done=move[0] == "next")
+        player.settle()
+        actual, expected = sort_effects(with_scores(player.store.done, player.scores)), line["done"]
+        if player.scores and "asked" in line:
+            actual, expected = actual + player.asked, expected + line["asked"]
+        player.store.done, player.scores = [], {}
+        omitted = Counter(
+            each for each in expected if each.endswith((NO_OP_WRITE, READ))
+        ) - Counter(actual)
+        expected = list(expected)
+        for each in omitted.elements():
+            expected.remove(each)
+        if "queues" in line:
+            actual, expected = (
+                [*actual, f"queues {player.queues()}"],
+                [*expected, f"queues {line['queues']}"],
+            )
+        if not -EARLY_TOLERANCE <= line.get("after", waited) - waited <= late:
+            actual, expected = (
+                [*actual, f"after {waited} s"],
+                [*expected, f"after {line['after']} s"],
+            )
+        if actual != expected:
+            other = (e for e in list(unified_diff(expected, actual, n=0))[2:] if e[0] != "@")
+            yield "\n".join((f"{scene['name']}, line {number + 1}: {line['said']}", *other))

@@ -1,0 +1,147 @@
+"""Recorded decisions of the Kubernetes 1.20 scheduler, each about one pod.
+
+The model is evaluated plugin by plugin, so that a difference names the plugin.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.support.errors import BadInput
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.service import Service
+from wavetank.model.scheduler.preemption import Preemption, best
+from wavetank.model.scheduler.profile import RELEASE_1_20
+from wavetank.model.scheduler.refusal import Refusal
+from wavetank.model.scheduler.snapshot import NodeInfo, take_snapshot
+from wavetank.selftest.conformance.controllers.decision import DecisionKind, DecisionResult
+from wavetank.selftest.conformance.controllers.objects import decode_recorded
+
+
+def schedule_pod(given: Any) -> dict[str, Any]:
+    """Return the feasible nodes and each plugin's result, or the preemption if no node is
+    feasible.
+    """
+    pod = decode_recorded(Pod, given["pod"])
+    snapshot = take_snapshot(
+        [decode_recorded(Node, each) for each in given["nodes"]],
+        [decode_recorded(Pod, each) for each in given["pods"] or ()],
+        [decode_recorded(Service, each) for each in given.get("services") or ()],
+    )
+    preemption = Preemption(
+        pod,
+        snapshot,
+        tuple(decode_recorded(Pod, each) for each in given.get("nominated") or ()),
+        tuple(
+            decode_recorded(PodDisruptionBudget, e) for e in given.get("podDisruptionBudgets") or ()
+        ),
+        RELEASE_1_20,
+    )
+    fitting = [info for info in snapshot.nodes if preemption.refuses(info) is None]
+    nodes = {
+        info.name: _node_result(preemption, info, fits=info in fitting) for info in snapshot.nodes
+    }
+    if not fitting:
+        return {"nodes": nodes, "preemption": _preemption(preemption)}
+    scores = preemption.profile.weighed(pod, fitting, snapshot)
+    total = {name: sum(points.values()) for name, points in scores.items()}
+    return {"nodes": nodes, "scores": scores, "total": total}
+
+
+def _node_result(preemption: Preemption, info: NodeInfo, *, fits: bool) -> dict[str, Any]:
+    if fits:
+        return {"fits": True}
+    results = {
+        name: check(preemption.pod, info, preemption.snapshot)
+        for name, check in preemption.profile.filters
+    }
+    failures = {name: _status(each) for name, each in results.items() if each is not None}
+    # A node that is blocked only by nominated pods has no failures.
+    return {"fits": False, "failures": failures} if failures else {"fits": False}
+
+
+def _status(refusal: Refusal) -> dict[str, Any]:
+    code = "UnschedulableAndUnresolvable" if refusal.unresolvable else "Unschedulable"
+    return {"code": code, "reasons": list(refusal.reasons)}
+
+
+def _preemption(preemption: Preemption) -> dict[str, Any]:
+    eligible = preemption.is_eligible()
+    found = preemption.candidates() if eligible else ()
+    return {
+        "eligible": eligible,
+        "candidates": [
+            {
+                "node": each.node_name,
+                "pdbViolations": each.violations,
+                "victims": [key_of(pod) for pod in each.victims],
+            }
+            for each in found
+        ],
+        "picked": list(best(found)),
+    }
+
+
+def _validate_decision(expected: Any) -> Any:
+    """Return the recorded decision. Raises :class:`BadInput` if it is malformed."""
+    try:
+        if _plugin_results(expected):
+            return expected
+    except (LookupError, TypeError, AttributeError):
+        pass
+    raise BadInput(
+        'expected: not a scheduling decision; use the form {"nodes": {"n1": {"fits": '
+        'true}}, "scores": {"n1": {"ImageLocality": 0}}, "total": {"n1": 0}}'
+    )
+
+
+SCHEDULER_DECISION = DecisionKind(
+    "scheduler", frozenset({"nodes", "pods", "pod"}), schedule_pod, _validate_decision
+)
+
+
+@frozen
+class PluginCounts:
+    """How often one plugin ``agrees`` and ``differs``, over all decisions and nodes."""
+
+    agrees: int = 0
+    differs: int = 0
+
+
+def count_by_plugin(outcomes: Iterable[DecisionResult]) -> dict[str, PluginCounts]:
+    """Count the results by plugin (``Filter NodePorts``, ``Score ImageLocality``) and by final
+    decision.
+    """
+    same: Counter[str] = Counter()
+    other: Counter[str] = Counter()
+    for outcome in outcomes:
+        actual, expected = _plugin_results(outcome.decided), _plugin_results(outcome.expected)
+        for (what, of), result in {**actual, **expected}.items():
+            agrees = actual.get((what, of)) == expected.get((what, of)) == result
+            (same if agrees else other)[what] += 1
+    names = sorted({*same, *other}, key=lambda name: (name.partition(" ")[0] != "Filter", name))
+    return {name: PluginCounts(same[name], other[name]) for name in names}
+
+
+def _plugin_results(decision: Any) -> dict[tuple[str, str], Any]:
+    """Return each plugin's result by (plugin, node)."""
+    results: dict[tuple[str, str], Any] = {}
+    if decision is None:
+        return results
+    for node, node_result in decision["nodes"].items():
+        results["node fits", node] = node_result["fits"]
+        for plugin, failure in node_result.get("failures", {}).items():
+            results[f"Filter {plugin}", node] = failure
+    for node, points in decision.get("scores", {}).items():
+        for plugin, score in points.items():
+            results[f"Score {plugin}", node] = score
+    for what, chosen in (decision.get("preemption") or {}).items():
+        results[f"preemption: {what}", ""] = chosen
+    return results

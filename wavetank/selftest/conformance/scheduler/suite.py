@@ -1,0 +1,64 @@
+"""The ``scheduler`` suite: recorded decisions of kube-scheduler, compared plugin by plugin."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput
+from wavetank.selftest.conformance.controllers.decision import (
+    DecisionCase,
+    DecisionKind,
+    DecisionResult,
+)
+from wavetank.selftest.conformance.controllers.decision_files import parse_case
+from wavetank.selftest.conformance.controllers.suite import ControllersSuite, Row
+from wavetank.selftest.conformance.json_lines import read_json_lines
+from wavetank.selftest.conformance.scheduler.decisions import SCHEDULER_DECISION, count_by_plugin
+from wavetank.selftest.conformance.scheduler.placement_log import FIELDS, differences_by_decision
+
+_LOG = DecisionKind("scheduler log", FIELDS, differences_by_decision)
+
+
+def rows_by_plugin(outcomes: Sequence[DecisionResult]) -> Mapping[str, Row]:
+    """Count, for each plugin, the nodes on which its result agrees and differs."""
+    return {
+        name: Row(each.agrees, each.differs) for name, each in count_by_plugin(outcomes).items()
+    }
+
+
+class SchedulerSuite(ControllersSuite):
+    """A case is a single decision of release 1.20, or a log of placements of a current release."""
+
+    recordings, by = (SCHEDULER_DECISION,), "plugin"
+
+    def recognises(self, path: Path, first_line: Mapping[str, Any] | None) -> bool:
+        return FIELDS.issubset(first_line or ()) or super().recognises(path, first_line)
+
+    def read(self, path: Path) -> Iterator[DecisionCase]:
+        for number, data in read_json_lines(path, "one recorded decision"):
+            at = f"{path}:{number}"
+            if isinstance(data, dict) and FIELDS.issubset(data):
+                yield DecisionCase(_LOG, str(number), at, data, [])
+            else:
+                yield parse_case(data, at, number, self.recordings)
+
+    def run(self, case: DecisionCase) -> list[DecisionResult]:
+        if case.recording != _LOG:
+            return super().run(case)
+        try:
+            return [
+                DecisionResult(
+                    evolve(case, name=real["pod"]["metadata"]["name"], given=real), [], found
+                )
+                for real, found in differences_by_decision(case.given)
+            ]
+        except (LookupError, TypeError, ValueError, AttributeError) as error:
+            what = f"{type(error).__name__}: {error}"
+            raise BadInput(f"{case.at}: not a valid scheduler log ({what})") from error
+
+    def count(self, results: Sequence[DecisionResult]) -> Mapping[str, Row]:
+        return rows_by_plugin([each for each in results if each.case.recording.name != _LOG.name])

@@ -1,0 +1,65 @@
+"""Records whether a real kube-apiserver accepts mutated objects, in dry runs that store nothing.
+
+The server runs with the gates that the model has on by default and its own release has off.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Generator
+from contextlib import closing
+from http.client import HTTPConnection, RemoteDisconnected
+from random import Random
+from typing import Any
+
+from wavetank.core.support.processes import run_program
+from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, FEATURE_GATES
+from wavetank.selftest.conformance.kubernetes.record.client import collection_of
+from wavetank.selftest.conformance.kubernetes.record.real_server import run_api_server
+from wavetank.selftest.conformance.validation.mutations import (
+    NAMESPACE,
+    mutated,
+    mutations,
+    valid_objects,
+)
+from wavetank.selftest.conformance.validation.suite import PLUGINS, QUERY
+
+MESSAGE_CHARS = 120
+
+
+def record_mutations(
+    binary: str, etcd: str | None, seed: int, rounds: int
+) -> Generator[dict[str, Any], None, None]:
+    """Yield one line of a recording for each valid object."""
+    off = re.findall(r"(\w+)=true\|false \(\w+ - default=false", run_program(binary, "--help"))
+    gates = [gate for gate in off if gate in FEATURE_GATES.keys() - DISABLED_BY_DEFAULT]
+    flags = (f"--feature-gates={gate}=true" for gate in gates)
+    with (
+        run_api_server(binary, etcd, *flags, plugins=PLUGINS) as server,
+        closing(server.connect()) as connection,
+    ):
+        headers = server.headers | {"Content-Type": "application/json"}
+        for name, obj in valid_objects().items():
+            target, answers = f"{collection_of(obj, NAMESPACE)}?{QUERY}", []
+            for edits in mutations(obj, Random(f"{seed} {name}"), rounds):
+                connection.request("POST", target, json.dumps(mutated(obj, edits)), headers)
+                answers.append([edits, *_decision(connection)])
+            yield {"id": name, "release": server.release, "object": obj, "mutations": answers}
+
+
+def _decision(connection: HTTPConnection) -> tuple[int, str]:
+    """Return the status code and the first error. A handler that panics sends no response."""
+    try:
+        response = connection.getresponse()
+    except RemoteDisconnected:
+        return 500, "the server closed the connection"
+    return response.status, _reason(json.load(response))
+
+
+def _reason(body: Any) -> str:
+    """Return the first error of a response, without the long value that it may quote."""
+    causes = (body.get("details") or {}).get("causes") or [{"message": body.get("message", "")}]
+    text = ": ".join(filter(None, (causes[0].get("field"), causes[0].get("message"))))
+    is_error = body.get("kind") == "Status"
+    return re.sub(r'"[^"]{40,}"|\{.{40,}\}', "...", text)[:MESSAGE_CHARS] if is_error else ""

@@ -1,0 +1,117 @@
+"""The ``validation`` suite: does the model accept exactly the objects that Kubernetes accepts?
+
+A line of a recording has an ``id``, a valid ``object`` and its ``mutations``, each as [edits,
+status code, first error]. Each mutated object goes to the model's API server and to the manifest
+reader, and agrees only if both decide as the real server did. Messages are not compared.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.manifests.read import read_manifests_text
+from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.http import HttpRequest
+from wavetank.selftest.conformance.json_lines import read_json_lines
+from wavetank.selftest.conformance.kubernetes.record.client import collection_of
+from wavetank.selftest.conformance.kubernetes.recording import parse_plugins
+from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
+from wavetank.selftest.conformance.result import Result
+from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.validation.mutations import NAMESPACE, Edit, mutated
+
+QUERY = "dryRun=All&fieldValidation=Strict"
+PLUGINS = "-PodSecurity -Priority -RuntimeClass"
+"""These plugins are off, because their decisions are about the cluster, not the object."""
+
+
+@frozen
+class MutationResult(Result):
+    """The decisions about mutation ``number`` of the object ``name``, which makes ``edits``.
+
+    ``real``, ``server``, ``reader``: the error of the real server, of the model's and of the
+    manifest reader, or "" if it accepts the object.
+    """
+
+    name: str
+    number: int
+    edits: list[Edit]
+    real: str
+    server: str
+    reader: str
+
+    @property
+    def agrees(self) -> bool:
+        return bool(self.real) == bool(self.server) == bool(self.reader)
+
+    @property
+    def location(self) -> str:
+        edits = (
+            f"{'.'.join(map(str, path))} {f'= {short_repr(new[0])}' if new else 'removed'}"
+            for path, *new in self.edits
+        )
+        return f"{self.name}, step {self.number}: {', '.join(edits) or 'unchanged'}"
+
+    def difference(self) -> str:
+        sides = {"recorded": self.real, "model": self.server, "manifest reader": self.reader}
+        lines = (f"  {side}: {error or 'accepted'}" for side, error in sides.items())
+        return "\n".join((self.location, *lines, ""))
+
+
+class ValidationSuite(Suite[dict[str, Any], MutationResult]):
+    """A case is a valid object, with one result per mutation."""
+
+    fields = frozenset({"object", "mutations"})
+    case_noun, result_noun = ("object", "objects"), ("mutation", "mutations")
+    json_keys = ("objects", "mutations", "agree", "differ", "seconds", "differences")
+
+    def read(self, path: Path) -> Iterator[dict[str, Any]]:
+        for number, data in read_json_lines(path, "one object with its mutations"):
+            try:
+                collection_of(data["object"], NAMESPACE)
+                for edits, _, _ in data["mutations"]:
+                    mutated(data["object"], edits)
+            except (AttributeError, LookupError, TypeError, ValueError):
+                expected = "expected an object and its mutations, each as [edits, code, error]"
+                raise BadInput(f"{path}:{number}: {expected}") from None
+            yield {"id": str(number)} | data
+
+    def run(self, case: dict[str, Any]) -> list[MutationResult]:
+        admission = Admission(parse_plugins(PLUGINS), rules=cel_rules())
+        server, results = StandaloneApiServer(admission=admission), []
+        namespace = json.dumps({"metadata": {"name": NAMESPACE}})
+        server.answer(HttpRequest("POST", "/api/v1/namespaces", body=namespace))
+        path = collection_of(case["object"], NAMESPACE)
+        for number, (edits, code, error) in enumerate(case["mutations"], 1):
+            text = json.dumps(mutated(case["object"], edits))
+            response = server.answer(HttpRequest("POST", path, QUERY, body=text))
+            real = "" if code == 201 else f"{code} {error}"
+            ours = "" if response.code == 201 else f"{response.code} {response.body['message']}"
+            results.append(MutationResult(case["id"], number, edits, real, ours, _read(text)))
+        return results
+
+    def table(self, report: Report[dict[str, Any], MutationResult]) -> list[dict[str, Any]]:
+        rows: dict[str, Counter[str]] = {}
+        for case, results in report.runs:
+            row = rows.setdefault(case["object"]["kind"], Counter(dict.fromkeys(_COLUMNS, 0)))
+            row.update(_COLUMNS[2 * (not each.agrees) + bool(each.real)] for each in results)
+        return [{"kind": kind, **row} for kind, row in sorted(rows.items())]
+
+
+_COLUMNS = ("both accept", "both reject", "wrongly rejected", "wrongly accepted")
+
+
+def _read(text: str) -> str:
+    try:
+        read_manifests_text([("object.json", text)])
+    except BadInput as error:
+        return str(error)
+    return ""

@@ -1,0 +1,115 @@
+"""Fault injection for real etcd members: one fault at a time, chosen from a seed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from random import Random
+from threading import Event as Flag
+
+from attrs import frozen
+
+from wavetank.selftest.etcd_faults.history import HistoryRecorder
+from wavetank.selftest.etcd_faults.members import Member
+from wavetank.selftest.etcd_faults.proxy import CLIENTS, NetworkProxy
+
+Undo = Callable[[], None]
+
+
+@frozen
+class FaultTarget:
+    """The target of a fault: one ``member``, the ``others``, and the ``links`` between them."""
+
+    member: Member
+    others: Sequence[Member]
+    links: NetworkProxy
+
+
+def _kill(hit: FaultTarget) -> Undo:
+    hit.member.kill()
+    return hit.member.start
+
+
+def _kill_all(hit: FaultTarget) -> Undo:
+    members = (hit.member, *hit.others)
+    for each in members:
+        each.kill()
+
+    def start_all() -> None:
+        for each in members:
+            each.start()
+
+    return start_all
+
+
+def _pause(hit: FaultTarget) -> Undo:
+    hit.member.pause()
+    return hit.member.go_on
+
+
+def _isolate(hit: FaultTarget) -> Undo:
+    names = [each.name for each in hit.others]
+    hit.links.cut = frozenset(
+        {(hit.member.name, name) for name in names} | {(name, hit.member.name) for name in names}
+    )
+    return hit.links.heal
+
+
+def _block_inbound(hit: FaultTarget) -> Undo:
+    hit.links.cut = frozenset((each.name, hit.member.name) for each in hit.others)
+    return hit.links.heal
+
+
+def _hold_responses(hit: FaultTarget) -> Undo:
+    hit.links.cut = frozenset({(hit.member.name, CLIENTS)})
+    return hit.links.heal
+
+
+def _delay_outbound(hit: FaultTarget) -> Undo:
+    hit.links.slow = {(hit.member.name, each.name): 0.1 for each in hit.others}
+    return hit.links.heal
+
+
+KINDS: dict[str, Callable[[FaultTarget], Undo]] = {
+    "kill": _kill,
+    "kill-all": _kill_all,
+    "pause": _pause,
+    "isolate": _isolate,
+    "deafen": _block_inbound,
+    "lose-answers": _hold_responses,
+    "slow": _delay_outbound,
+}
+"""Faults by name: kill and restart one member or all, pause one, partition it in both directions or
+inbound only, hold back its responses to clients, or delay its messages to its peers.
+"""
+
+FAULT_DURATION = (0.3, 2.5)
+"""Minimum and maximum duration of a fault, in seconds."""
+FAULT_INTERVAL = (0.3, 1.5)
+"""Minimum and maximum time between two faults, in seconds."""
+
+
+def inject_faults(
+    members: Sequence[Member],
+    links: NetworkProxy,
+    kinds: Sequence[str],
+    random: Random,
+    notes: HistoryRecorder,
+    over: Flag,
+) -> None:
+    """Inject faults until ``over`` is set, undoing each before the next."""
+    while kinds and not over.wait(random.uniform(*FAULT_INTERVAL)):
+        kind, member = random.choice(kinds), random.choice(members)
+        others = [each for each in members if each is not member]
+        notes.note("faults", "info", kind, value=member.name)
+        undo = KINDS[kind](FaultTarget(member, others, links))
+        over.wait(random.uniform(*FAULT_DURATION))
+        undo()
+        notes.note("faults", "info", "heal", value=member.name)
+
+
+def clear_faults(members: Sequence[Member], links: NetworkProxy) -> None:
+    """Heal all links, and resume or restart every member."""
+    links.heal()
+    for member in members:
+        member.go_on()
+        member.start()

@@ -1,0 +1,77 @@
+"""Shrinks the arguments of a script's calls, one at a time, with Hypothesis's own shrinker."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from hypothesis.stateful import Bundle
+
+from wavetank.model.interface import Action
+from wavetank.stateful.scripts import Attempt, Call, Draws
+from wavetank.stateful.strategy_values import simplest_value
+
+Entries = tuple[Action | Call, ...]
+
+MAX_PASSES = 3
+"""Most passes over all arguments. A simpler value can make an earlier argument simpler too."""
+
+
+def shrink_arguments(
+    entries: Entries, rules: Mapping[str, Any], attempt: Attempt, has_budget: Callable[[], bool]
+) -> Entries:
+    """Return the entries with the simplest arguments and draws with which they still fail."""
+    for _ in range(MAX_PASSES):
+        before, count = repr(entries), 0
+        for position in range(len(entries)):
+            for name, index, strategy in _arguments_of(entries[position], rules):
+                count += 1
+                entries = _simplified(entries, position, name, index, strategy, attempt, has_budget)
+        if count < 2 or repr(entries) == before:
+            break
+    return entries
+
+
+def _arguments_of(
+    entry: Action | Call, rules: Mapping[str, Any]
+) -> Iterator[tuple[str, int | None, Any]]:
+    """Yield the name of each argument, the index of each of its draws or None, and the strategy."""
+    if isinstance(entry, Call):
+        for name, strategy in rules[entry.rule].arguments.items():
+            value = entry.arguments[name]
+            if isinstance(value, Draws):
+                yield from ((name, index, each) for index, each in enumerate(value.strategies))
+            elif not isinstance(strategy, Bundle):
+                yield name, None, strategy
+
+
+def _simplified(
+    entries: Entries,
+    position: int,
+    name: str,
+    index: int | None,
+    strategy: Any,
+    attempt: Attempt,
+    has_budget: Callable[[], bool],
+) -> Entries:
+    call = entries[position]
+    assert isinstance(call, Call)
+    known: dict[str, bool] = {}
+
+    def replaced(value: Any) -> Entries:
+        if index is not None:
+            draws = call.arguments[name]
+            value = Draws((*draws[:index], value, *draws[index + 1 :]))
+            value.strategies = list(draws.strategies)
+        simpler = Call(call.rule, {**call.arguments, name: value})
+        return (*entries[:position], simpler, *entries[position + 1 :])
+
+    def fails(value: Any) -> bool:
+        if (key := repr(value)) not in known:
+            is_cut_short = not has_budget()
+            known[key] = not is_cut_short and attempt(replaced(value)) is not None
+        return known[key]
+
+    found = simplest_value(strategy, fails) if has_budget() else []
+    # A search that was cut short may have stopped at a value that is less simple.
+    return replaced(found[0]) if found and has_budget() else entries

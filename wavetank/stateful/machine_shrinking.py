@@ -1,0 +1,144 @@
+"""Shrinks a machine's failure by running its script again on new instances.
+
+This takes the place of Hypothesis's own shrink phase.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import TYPE_CHECKING, Any
+
+from attrs import define, field
+from hypothesis import Phase, settings
+from hypothesis.control import current_build_context, currently_in_test_context
+
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.invariants.checker import Checker, CheckerState
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.containers import OfPod
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.evolve import evolve
+from wavetank.model.interface import Action
+from wavetank.stateful.argument_shrinking import shrink_arguments
+from wavetank.stateful.machine_traces import attach_trace
+from wavetank.stateful.script_replay import rerun
+from wavetank.stateful.scripts import Call, Failure, Script, shrink_entries
+
+if TYPE_CHECKING:
+    from wavetank.stateful.scripted_machine import ScriptedMachine
+
+SHRINK_STEPS = 15_000
+"""Actions that each part of shrinking may execute. A limit in steps keeps it deterministic."""
+
+
+@define
+class ShrinkSession:
+    """What the attempts to shrink one failure share: a checker for it alone, and known steps."""
+
+    checker: Checker[Any]
+    known: StepCache = field(factory=StepCache)
+    readings: dict[int, tuple[CheckerState, CheckerState]] = field(factory=dict)
+
+    def attach(self, machine: ScriptedMachine[Any]) -> None:
+        run = machine.tank
+        without_targets = run.readings, evolve(run.readings, unreached=())
+        _, readings = self.readings.setdefault(id(run.readings), without_targets)
+        run.use_checker(self.checker, readings)
+        machine.known = self.known
+        self.known.make_room()
+
+
+def shrink_failure(machine: ScriptedMachine[Any], found: Failure) -> Failure:
+    """Return the smallest failure of the same kind, with its trace attached to its error."""
+    run = found.run
+    kept = [finding.invariant for finding in run.findings[:1]] if found.is_built_in else []
+    session = ShrinkSession(Checker.of(run.layer, kept))
+
+    def repeat(script: Script) -> Failure | None:
+        session.known.executed += 1
+        again = rerun(machine, script, session)
+        return again if again is not None and again.is_like(found) else None
+
+    def attempt(entries: Iterable[Action | Call]) -> tuple[Action | Call, ...] | None:
+        again = repeat(evolve(found.script, entries=tuple(entries)))
+        return None if again is None else again.script.entries
+
+    def steps_left() -> Callable[[], bool]:
+        limit = session.known.executed + SHRINK_STEPS
+        return lambda: session.known.executed < limit
+
+    best = found
+    entries = attempt(_with_waits_merged(found)) if found.fair_time else None
+    if (entries := entries or attempt(found.script.entries)) is not None:
+        entries = shrink_entries(entries, attempt, steps_left())
+        rules = machine._definitions.rules
+        simpler = shrink_arguments(entries, rules, attempt, steps_left())
+        if repr(simpler) != repr(entries):
+            entries = shrink_entries(attempt(simpler) or entries, attempt, steps_left())
+        script = evolve(found.script, entries=entries)
+        best = rerun(machine, _with_simplest_start(machine, script, repeat)) or found
+    else:
+        found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
+    attach_trace(best, machine._defect_id())
+    return best
+
+
+def _with_waits_merged(found: Failure) -> Iterator[Action | Call]:
+    """Yield a fair script's entries without the work that each step of time does anyway."""
+    layer, seconds = found.run.layer, 0
+    work: list[Action] = []
+    for entry in found.script.entries:
+        if isinstance(entry, PassTime):
+            work, seconds = [], seconds + entry.seconds
+        elif isinstance(entry, CatchUp | OfPod) and not getattr(layer.rule_of(entry), "fault", ""):
+            work.append(entry)
+        else:
+            yield from (*([PassTime(seconds)] if seconds else ()), *work, entry)
+            work, seconds = [], 0
+    yield from (*([PassTime(seconds)] if seconds else ()), *work)
+
+
+def _with_simplest_start(
+    machine: ScriptedMachine[Any], script: Script, repeat: Callable[[Script], Failure | None]
+) -> Script:
+    """Return the script with the simplest start from which all of it runs and fails alike."""
+    tried: set[str] = set()
+    best = repeat(script) if script.start is not None else None
+    while best is not None:
+        script, starts, best = best.script, machine._simpler_starts(best), None
+        for name, start in starts:
+            if name not in tried:
+                tried.add(name)
+                again = repeat(evolve(script, start=start))
+                if again is not None and again.script.entries == script.entries:
+                    best = again
+                    break
+    return script
+
+
+def without_shrinking(wanted: settings) -> settings:
+    """Return the settings without Hypothesis's shrink and explain phases."""
+    left_out = (Phase.shrink, Phase.explain)
+    return settings(wanted, phases=[phase for phase in wanted.phases if phase not in left_out])
+
+
+_suspended_phases: dict[int, Any] = {}
+
+
+def stop_hypothesis_shrinking() -> bool:
+    """Keep Hypothesis from shrinking a failure again. Return whether this is its final run.
+
+    Users' own settings include the shrink phase, which would take minutes and gain nothing. It is
+    removed from the running test's settings at the first failure, and restored in the final run.
+    Hypothesis has no public way to do that; without its private attribute, failing is just slower.
+    """
+    if not currently_in_test_context():
+        return True
+    active: Any = settings.default
+    is_final = bool(getattr(current_build_context(), "is_final", False))
+    if is_final and id(active) in _suspended_phases:
+        vars(active)["_phases"] = _suspended_phases.pop(id(active))
+    elif not is_final and Phase.shrink in active.phases and "_phases" in vars(active):
+        _suspended_phases[id(active)] = active.phases
+        vars(active)["_phases"] = without_shrinking(active).phases
+    return is_final

@@ -1,0 +1,272 @@
+"""Converts a machine's failure into a trace, and replays such a trace on the machine.
+
+A replay uses the class as it is now, with its present manifests and options. A saved trace is
+therefore a regression test: it fails until the cause is fixed, and again if the cause comes back.
+"""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import strategies as st
+from hypothesis.control import currently_in_test_context
+
+from wavetank.core.extensions import Extension, extensions_needed_by, loaded_extensions
+from wavetank.core.models import layer_named
+from wavetank.core.runs.run import Run, state_digests
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.disturbances import (
+    NO_STEP_POSSIBLE,
+    is_disturbance,
+    why_nothing_is_tested,
+)
+from wavetank.core.traces.machines import machine_check, source_file
+from wavetank.core.traces.objects_read import recording_reads
+from wavetank.core.traces.record import describe_provenance
+from wavetank.core.traces.replay import ReplayResult
+from wavetank.core.traces.trace import MachineRecord, RuleCall, Trace
+from wavetank.core.variants.restrictions import cluster_config
+from wavetank.invariants.deadlines.repairs import plane_of
+from wavetank.invariants.evaluation import Finding
+from wavetank.invariants.invariant import InvariantViolation
+from wavetank.invariants.plurals import format_count
+from wavetank.model.interface import Action
+from wavetank.stateful.rule_arguments import (
+    UnusableArguments,
+    describe_argument,
+    dump_arguments,
+    load_arguments,
+)
+from wavetank.stateful.scripts import Call, Failure, InvalidScript, Script, Span
+
+T = TypeVar("T")
+
+MAX_EVIDENCE_LINES = 4
+MAX_EVIDENCE_LENGTH = 200
+"""Limits on the text taken from an exception. pytest's explanation of an assert can be huge."""
+
+
+def attach_trace(failure: Failure, defect: str | None) -> None:
+    """Add the numbered steps to a failure's exception, and its trace as ``wavetank_trace``."""
+    error, run = failure.error, failure.run
+    steps = (f"  {number}. {action.sentence()}" for number, action in enumerate(run.actions, 1))
+    error.add_note(
+        "\n".join([f"{failure.name} fails in {format_count(len(run.actions), 'step')}:", *steps])
+    )
+    is_typo = not run.actions and isinstance(error, NameError | AttributeError | TypeError)
+    with suppress(BadInput):  # a model that is not registered has no trace files
+        if not is_typo and layer_named(run.layer.name).config is run.layer.config:
+            vars(error)["wavetank_trace"] = _build_trace(failure, defect)
+
+
+def _build_trace(failure: Failure, defect: str | None) -> Trace:
+    run, file = failure.run, source_file(failure.machine)
+    if failure.is_built_in:
+        needed = extensions_needed_by(run.layer.name, run.findings[0].invariant, run.actions)
+    else:
+        needed = tuple(
+            dict.fromkeys((*loaded_extensions(), *([Extension.of(file)] if file else [])))
+        )
+    check = getattr(failure.machine, failure.name, None)
+    record = MachineRecord(
+        name=failure.machine.__qualname__,
+        file=file,
+        start=failure.first_action,
+        stop=failure.spans[-1].stop if failure.spans else failure.first_action,
+        calls=tuple(
+            _record_call(span, failure.machine.__module__)
+            for span in failure.spans
+            if isinstance(span.entry, Call)
+        ),
+        ends=failure.ends,
+        is_own_check=not failure.is_built_in,
+        description="" if failure.is_built_in else " ".join((check.__doc__ or "").split()),
+        fair_time=failure.fair_time,
+    )
+    ends_in_teardown = failure.ends and not failure.is_built_in
+    actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
+    return Trace(
+        model=run.layer.name,
+        config=run.config,
+        actions=actions,
+        invariant=failure.name,
+        evidence=evidence_of(failure),
+        defect=defect,
+        verdict="violated" if run.calm is None or not failure.is_built_in else run.calm.verdict,
+        digests=state_digests(run.layer, run.config, actions),
+        driver="Hypothesis machine",
+        made_by=describe_provenance(needed),
+        machine=record,
+        objects_read=_objects_read(failure),
+    )
+
+
+def _objects_read(failure: Failure) -> tuple[str, ...]:
+    """Repeat a failure of the user's own check, and return the objects that it read last."""
+    run = failure.run
+    function: Any = run.findings[0].invariant.check if failure.is_built_in else None
+    if cluster_config(run.config) is None or (
+        function and function.__module__.startswith("wavetank.")
+    ):
+        return ()
+    state = plane_of(run.world) if function else run.world
+    # A class that needs arguments, or whose runs do not repeat, gets a trace without emphasis.
+    with (
+        recording_reads(state, getattr(function, "__name__", failure.name)) as names,
+        suppress(Exception, InvalidScript),
+    ):
+        again = failure.machine.replay_script(failure.script)[0]
+        if again is not None and again.is_like(failure):
+            return tuple(names)
+    return ()
+
+
+def evidence_of(failure: Failure) -> tuple[str, ...]:
+    """Return the failing line of the user's code, and the start of the exception's message."""
+    error = failure.error
+    if isinstance(error, InvariantViolation):
+        return error.evidence
+    frames = traceback.extract_tb(failure.traceback)
+    entry = next((each for each in frames if each.name == failure.name), None)
+    frame = [each for each in frames if entry and each.filename == entry.filename][-1:]
+    lines = [f"{f.filename.rpartition('/')[2]}:{f.lineno}: {f.line}" for f in frame]
+    message = str(error) if isinstance(error, AssertionError) else _with_type(error)
+    lines += [
+        line for line in message.splitlines() if line.strip() and not line.lstrip().startswith("+")
+    ]
+    return tuple(_printable(line) for line in lines[:MAX_EVIDENCE_LINES] or [type(error).__name__])
+
+
+def _with_type(error: BaseException) -> str:
+    return f"{type(error).__name__}: {error}"
+
+
+def _printable(text: str) -> str:
+    text = "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+    return text if len(text) <= MAX_EVIDENCE_LENGTH else f"{text[: MAX_EVIDENCE_LENGTH - 3]}..."
+
+
+def _record_call(span: Span, home: str) -> RuleCall:
+    call = span.entry
+    assert isinstance(call, Call)
+    shown = ", ".join(f"{name}={describe_argument(each)}" for name, each in call.arguments.items())
+    text = _printable(f"{call.rule}({shown})")
+    return RuleCall(call.rule, text, dump_arguments(call.arguments, home), span.start, span.stop)
+
+
+def script_of(trace: Trace, record: MachineRecord, machine: Any) -> Script:
+    """Rebuild a trace's script. A call of a missing rule is replaced by its recorded actions."""
+    entries: list[Action | Call] = []
+    position, names = record.start, machine.own_names()
+    for call in record.calls:
+        if call.arguments is not None and call.rule in names:
+            try:
+                arguments = load_arguments(
+                    call.arguments, machine.__module__, version=trace.version
+                )
+            except UnusableArguments as error:
+                raise InvalidScript(f"{call.text} cannot be called: {error}") from None
+            entries += [*trace.actions[position : call.start], Call(call.rule, arguments)]
+            position = call.stop
+    entries += trace.actions[position : record.stop]
+    return Script(tuple(entries), record.ends, trace.config, record.fair_time)
+
+
+def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
+    """Replay a trace on its machine class. Raises ``BadInput`` if the class no longer fits it."""
+    record, names = trace.machine, machine.own_names()
+    assert record is not None
+    if record.is_own_check and trace.invariant not in names:
+        raise BadInput(
+            f"{record.name} has no invariant or rule {trace.invariant!r} any more; "
+            "restore it, or delete the trace"
+        )
+    try:
+        script = script_of(trace, record, machine)
+        failure, run, skipped = in_hypothesis_test(lambda: machine.replay_script(script))
+    except InvalidScript as error:
+        return ReplayResult("not_enabled", 0, str(error))
+    if failure is not None:
+        evidence = evidence_of(failure)
+        found = (
+            run.findings
+            if failure.is_built_in
+            else (Finding(machine_check(failure.name), evidence),)
+        )
+        if failure.name == trace.invariant:
+            return ReplayResult("same", len(run.actions), "; ".join(evidence), found)
+        return ReplayResult(
+            "other", len(run.actions), f"{failure.name}: {'; '.join(evidence)}", found
+        )
+    if lost := [each for each in record.calls if each.arguments is None or each.rule not in names]:
+        why = "its arguments could not be saved" if lost[0].rule in names else "the rule is gone"
+        return ReplayResult("not_enabled", lost[0].start, f"{lost[0].text} cannot be called: {why}")
+    return _judge_clean_run(trace, script, run, skipped)
+
+
+def shrink_on_machine(machine: Any, trace: Trace) -> Trace:
+    """Return the shortest form of a trace that still fails on its machine class."""
+    assert trace.machine is not None
+    script = script_of(trace, trace.machine, machine)
+    failure = in_hypothesis_test(lambda: machine.shrink_script(script))
+    return trace if failure is None else getattr(failure.error, "wavetank_trace", trace)
+
+
+def _judge_clean_run(
+    trace: Trace, script: Script, run: Run[Any], skipped: list[Action | Call]
+) -> ReplayResult:
+    """Accept skipped steps only if a user's change explains them, and something is still tested."""
+    record = trace.machine
+    assert record is not None
+
+    def disturbances(actions: Sequence[Action]) -> list[Action]:
+        return [each for each in actions if is_disturbance(run.layer, each)]
+
+    saved = disturbances(trace.actions[record.start : record.stop])
+    taken = disturbances(run.actions)[len(disturbances(trace.actions[: record.start])) :]
+    untested = why_nothing_is_tested(run.layer, saved, taken)
+    if untested is None and script.entries and len(skipped) >= len(script.entries):
+        untested = NO_STEP_POSSIBLE
+    if untested is not None:
+        return ReplayResult("not_enabled", record.start + 1, untested)
+    saved_code = trace.made_by.get("extension_contents", "")
+    same_code = not saved_code or Extension.of(record.file).content in saved_code.split(", ")
+    if skipped and run.config == trace.config and same_code and isinstance(skipped[0], Action):
+        step = trace.actions.index(skipped[0]) + 1
+        return ReplayResult("not_enabled", step, f"{skipped[0].sentence()}: no longer possible")
+    why, is_partial = f"{trace.invariant} holds now", len(taken) < len(saved)
+    if skipped:
+        why += f" ({format_count(len(skipped), 'step')} no longer possible after your changes)"
+    if is_partial:
+        why += f", but only {len(taken)} of its {len(saved)} faults and user operations took effect"
+    return ReplayResult("holds", len(run.actions), why, is_partial=is_partial)
+
+
+def in_hypothesis_test(work: Callable[[], T]) -> T:
+    """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``."""
+    if currently_in_test_context():
+        return work()
+    results: list[T] = []
+    errors: list[BaseException] = []
+
+    @settings(
+        database=None,
+        deadline=None,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    @given(st.none())
+    def run_once(_: None) -> None:
+        try:
+            results.append(work())
+        except (Exception, InvalidScript) as error:
+            errors.append(error)
+
+    run_once()
+    if errors:
+        raise errors[0]
+    return results[0]

@@ -1,0 +1,60 @@
+"""Removes costs from a Hypothesis test that have nothing to do with its search.
+
+Hypothesis's private attributes are optional here. Without them, a test is only slower.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from time import perf_counter
+
+from hypothesis.control import current_build_context, currently_in_test_context
+
+from wavetank.core.support.garbage_collection import GC_THRESHOLD
+
+_PROVIDERS = "hypothesis.internal.conjecture.providers"
+_TIMING = "hypothesis.internal.conjecture.junkdrawer"
+
+
+def skip_own_constants() -> None:
+    """Keep Hypothesis from parsing wavetank's imported modules for literals to draw.
+
+    It skips installed packages, but takes seconds for a clone or an editable install.
+    """
+    seen = getattr(sys.modules.get(_PROVIDERS), "_seen_modules", None)
+    if isinstance(seen, set):
+        modules = sys.modules.copy().items()
+        seen.update(id(module) for name, module in modules if name.startswith("wavetank."))
+
+
+@contextmanager
+def rare_collections() -> Iterator[None]:
+    """Collect garbage less often during the block."""
+    first, *others = gc.get_threshold()
+    gc.set_threshold(first and max(first, GC_THRESHOLD), *others)
+    try:
+        yield
+    finally:
+        gc.set_threshold(first, *others)
+
+
+@contextmanager
+def untimed() -> Iterator[None]:
+    """Exclude the block from the deadline of the current test case."""
+    timing = sys.modules.get(_TIMING)
+    exclude = getattr(timing, "exclude_from_timing", lambda seconds: None)
+    excluded = getattr(timing, "gc_cumulative_time", float)
+    began = perf_counter() - excluded()
+    try:
+        yield
+    finally:
+        exclude(max(perf_counter() - excluded() - began, 0))
+
+
+def forget_targets() -> None:
+    """Let another instance of a machine call ``target()``, which a test case may do only once."""
+    if currently_in_test_context():
+        getattr(current_build_context().data, "target_observations", {}).clear()

@@ -1,0 +1,266 @@
+"""Writes the arguments of a user's rule as a Python literal, and reads them back.
+
+A value that has no literal becomes a pair such as ``("<Decimal>", "1.5")``. Reading never imports
+a module that a trace names, and never calls a class that it names: the class is looked up among
+the loaded modules, must be a dataclass, attrs class, enum or named tuple, and has its fields set
+directly.
+"""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import ipaddress
+import math
+import sys
+from collections import Counter, OrderedDict, deque
+from collections.abc import Callable, Mapping
+from datetime import date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from enum import Enum, Flag
+from fractions import Fraction
+from functools import cached_property, reduce
+from inspect import getattr_static
+from operator import or_
+from pathlib import Path, PurePosixPath, PureWindowsPath
+from types import MemberDescriptorType, ModuleType
+from typing import Any
+from uuid import UUID
+from zoneinfo import ZoneInfo, available_timezones
+
+import attrs
+
+from wavetank.core.extensions import module_name_for
+from wavetank.core.support.deprecation import present_location
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.plain_classes import CACHED_HASH
+from wavetank.model.stored_names import stored_qualified_name
+from wavetank.stateful.scripts import Draws
+
+_OBJECT, _INSTANCE, _TUPLE = "<object>", "<instance>", "<tuple>"
+_LITERALS = (type(None), bool, int, str, bytes)
+_CLOCK = ("hour", "minute", "second", "microsecond", "tzinfo", "fold")
+_DAY = ("year", "month", "day")
+
+
+class UnusableArguments(Exception):
+    """Saved arguments are damaged, or their class is gone or has changed."""
+
+
+def _by_fields(kind: Any, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any], Any]]:
+    return lambda value: {n: getattr(value, n) for n in names}, lambda fields: kind(**fields)
+
+
+def _zone(key: str) -> ZoneInfo:
+    if key not in available_timezones():
+        raise UnusableArguments(f"the time zone {key!r:.60} is unknown here")
+    return ZoneInfo(key)
+
+
+def _listed(items: Any) -> list[Any]:
+    """Return a saved list. A damaged file could have a range of any length in its place."""
+    if type(items) is not list:
+        raise TypeError(type(items))
+    return items
+
+
+_COLLECTIONS = (Draws, set, frozenset)
+_TEXTUAL = (
+    *(float, complex, Decimal, UUID, PurePosixPath, PureWindowsPath),
+    *(ipaddress.IPv4Address, ipaddress.IPv6Address, ipaddress.IPv4Network, ipaddress.IPv6Network),
+)
+_FORMS: dict[type, tuple[Callable[[Any], Any], Callable[[Any], Any]]] = {
+    **{kind: (str, kind) for kind in _TEXTUAL},
+    **{kind: (list, lambda items, kind=kind: kind(_listed(items))) for kind in _COLLECTIONS},
+    **{
+        kind: (lambda value: list(value.items()), lambda pairs, kind=kind: kind(dict(pairs)))
+        for kind in (dict, OrderedDict, Counter, FrozenMap)
+    },
+    bytearray: (bytearray.hex, bytearray.fromhex),
+    type(Path()): (str, Path),
+    deque: (lambda value: [list(value), value.maxlen], lambda p: deque(_listed(p[0]), p[1])),
+    range: (lambda value: [value.start, value.stop, value.step], lambda parts: range(*parts)),
+    Fraction: (lambda value: list(value.as_integer_ratio()), lambda p: Fraction(p[0], p[1])),
+    date: _by_fields(date, *_DAY),
+    time: _by_fields(time, *_CLOCK),
+    datetime: _by_fields(datetime, *_DAY, *_CLOCK),
+    timedelta: _by_fields(timedelta, "days", "seconds", "microseconds"),
+    timezone: (lambda value: value.utcoffset(None), timezone),
+    ZoneInfo: (lambda value: value.key, _zone),
+}
+"""By class, a function that reduces a value to simpler ones, and its inverse."""
+
+_TAGS = {kind: f"<{kind.__name__}>" for kind in _FORMS} | {Draws: "<draws>", type(Path()): "<Path>"}
+_BUILDERS = {_TAGS[kind]: build for kind, (_, build) in _FORMS.items()}
+_ALL_TAGS = (*_BUILDERS, _OBJECT, _INSTANCE, _TUPLE)
+
+
+def dump_arguments(arguments: Mapping[str, Any], home: str) -> str | None:
+    """Return a literal from which the arguments can be rebuilt, or None if there is none.
+
+    ``home`` is the machine's module, whose name depends on how its file is loaded.
+    """
+    try:
+        literal = ascii(_encode(dict(arguments), home))
+        rebuilt = load_arguments(literal, home)
+        return literal if ascii(_encode(rebuilt, home)) == literal else None
+    except (UnusableArguments, ValueError, TypeError, AttributeError, RecursionError):
+        return None
+
+
+def load_arguments(literal: str, home: str, *, version: int = 4) -> dict[str, Any]:
+    """Rebuild arguments from a trace of this format. Raises :class:`UnusableArguments`."""
+    tags = _ALL_TAGS if version >= 4 else (_TAGS[Draws], _OBJECT)
+    try:
+        return dict(_decode(ast.literal_eval(literal), home, tags))
+    except UnusableArguments:
+        raise
+    except Exception:
+        raise UnusableArguments("its saved arguments are damaged") from None
+
+
+def describe_argument(value: Any) -> str:
+    """Return an argument as it is displayed. An API object is given by its kind and key."""
+    if isinstance(value, Draws):
+        return f"[{', '.join(map(describe_argument, value))}]"
+    return f"{value.kind} {key_of(value)}" if _is_api_object(value) else repr(value)
+
+
+def _is_api_object(value: Any) -> bool:
+    kind = type(value)
+    is_ours = attrs.has(kind) and kind.__module__.startswith("wavetank.model.")
+    return is_ours and hasattr(value, "metadata") and hasattr(value, "kind")
+
+
+def _is_tagged(value: Any, tags: tuple[str, ...]) -> bool:
+    return type(value) is tuple and len(value) == 2 and type(value[0]) is str and value[0] in tags
+
+
+def _encode(value: Any, home: str) -> Any:
+    kind = type(value)
+    if kind in _LITERALS or (kind is float and math.isfinite(value)):
+        return value
+    if _is_tagged(value, _ALL_TAGS):
+        return _TUPLE, _encode(list(value), home)
+    if kind in (list, tuple):
+        return kind(_encode(each, home) for each in value)
+    if kind is dict and all(type(key) in _LITERALS for key in value):
+        return {key: _encode(item, home) for key, item in value.items()}
+    if kind in _FORMS:
+        content = _encode(_FORMS[kind][0](value), home)
+        return _TAGS[kind], sorted(content, key=ascii) if kind in (set, frozenset) else content
+    if _is_api_object(value) and decode_object(data := encode_object(value)) == value:
+        return _OBJECT, data
+    module = "" if kind.__module__ == home else kind.__module__
+    name = stored_qualified_name(kind)
+    if _class_named(module, name, home) is not kind:
+        raise UnusableArguments(f"{kind.__qualname__} is not the class of that name")
+    return _INSTANCE, [module, name, _encode(_state_of(value), home)]
+
+
+def _state_of(value: Any) -> Any:
+    """Return the names of an enum's members, or the attributes of an instance."""
+    kind = type(value)
+    if isinstance(value, Enum):
+        is_combined = isinstance(value, Flag) and value.name not in kind.__members__
+        if is_combined and reduce(or_, (each.value for each in value), 0) != value.value:  # type: ignore[attr-defined]
+            raise UnusableArguments("a flag has bits without a name")
+        return [each.name for each in value] if is_combined else [value.name]  # type: ignore[attr-defined]
+    derived = [
+        name
+        for name in getattr(value, "__dict__", ())
+        if name != CACHED_HASH and not isinstance(getattr_static(kind, name, None), cached_property)
+    ]
+    return {name: getattr(value, name) for name in (*_defaults(kind), *derived)}
+
+
+def _decode(value: Any, home: str, tags: tuple[str, ...]) -> Any:
+    if _is_tagged(value, tags):
+        tag, content = value
+        if tag == _OBJECT:
+            return decode_object(content)
+        content = _decode(content, home, tags)
+        if tag == _INSTANCE:
+            module, name, state = content
+            return _instance(_class_named(module, name, home), state)
+        return tuple(_listed(content)) if tag == _TUPLE else _BUILDERS[tag](content)
+    if type(value) in (list, tuple):
+        return type(value)(_decode(each, home, tags) for each in value)
+    if type(value) is dict:
+        return {key: _decode(item, home, tags) for key, item in value.items()}
+    return value
+
+
+def _class_named(module: str, name: str, home: str) -> Any:
+    """Return a loaded class of a permitted kind. pytest and ``--with`` name modules differently."""
+    if module.startswith("wavetank."):
+        module, name = present_location(module, name)
+    last = module.rpartition(".")[2].removeprefix(module_name_for(Path()))
+    spellings = (last, module_name_for(Path(f"{last}.py")))
+    similar = [each for each in list(sys.modules) if each.rpartition(".")[2] in spellings]
+    for candidate in (module, *similar) if module else (home,):
+        found: Any = sys.modules.get(candidate)
+        for part in name.split("."):
+            is_scope = issubclass(type(found), ModuleType | type)
+            found = getattr_static(found, part, None) if is_scope else None
+        if issubclass(type(found), type) and _is_permitted(found):
+            return found
+    raise UnusableArguments(
+        f"{name:.80} is not a dataclass, attrs class, enum or named tuple of "
+        f"{module or 'the test file':.80}, or that module is not imported"
+    )
+
+
+def _is_permitted(kind: type) -> bool:
+    is_named_tuple = issubclass(kind, tuple) and hasattr(kind, "_fields")
+    is_record = is_named_tuple or dataclasses.is_dataclass(kind) or attrs.has(kind)
+    return issubclass(kind, Enum) or (is_record and not hasattr(kind, "__del__"))
+
+
+def _defaults(kind: Any) -> dict[str, Any]:
+    """Return each field's default; ``MISSING`` if it has none, or if users' code computes it."""
+    missing = dataclasses.MISSING
+    if issubclass(kind, tuple):
+        return dict.fromkeys(kind._fields, missing) | kind._field_defaults  # type: ignore[no-any-return]
+    found = {}
+    for each in attrs.fields(kind) if attrs.has(kind) else dataclasses.fields(kind):
+        factory = getattr(each, "default_factory", getattr(each.default, "factory", missing))
+        if factory is not missing:
+            found[each.name] = factory() if factory in (list, dict, set, tuple) else missing
+        else:
+            found[each.name] = missing if each.default is attrs.NOTHING else each.default
+    return found
+
+
+def _instance(kind: Any, state: Any) -> Any:
+    """Build an instance without calling its class. A field added since then gets its default."""
+    if issubclass(kind, Enum):
+        members: Any = kind.__members__
+        if gone := [name for name in _listed(state) if name not in members]:
+            raise UnusableArguments(f"{kind.__qualname__} has no member {gone[0]!r:.60} any more")
+        first = next(iter(members.values()))
+        return reduce(or_, map(members.get, state)) if state else first ^ first
+    defaults = _defaults(kind)
+    values = defaults | state
+    if new := [name for name, value in values.items() if value is dataclasses.MISSING]:
+        raise UnusableArguments(f"{kind.__qualname__} has a new field, {new[0]}")
+    if issubclass(kind, tuple):
+        return tuple.__new__(kind, [values[name] for name in defaults])
+    instance = object.__new__(kind)
+    if hasattr(kind, CACHED_HASH) or CACHED_HASH in _names_in_hash(kind):
+        values[CACHED_HASH] = None
+    for name, value in values.items():
+        slot = getattr_static(kind, name, None)
+        if isinstance(slot, MemberDescriptorType):
+            slot.__set__(instance, value)
+        elif kind.__dictoffset__:
+            object.__getattribute__(instance, "__dict__")[name] = value
+    return instance
+
+
+def _names_in_hash(kind: Any) -> tuple[str, ...]:
+    """Return the attributes that ``__hash__`` reads, among which attrs may cache its result."""
+    code = getattr(kind.__hash__, "__code__", None)
+    return () if code is None else tuple(code.co_names)

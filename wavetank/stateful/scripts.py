@@ -1,0 +1,224 @@
+"""Scripts: the recorded steps of a Hypothesis machine, and their shrinker.
+
+A script lists the model's actions and the calls of the user's own rules, in order. It can be run
+again on a new machine without Hypothesis. Deleting its entries directly takes seconds, whereas
+Hypothesis shrinks choices, and each deleted choice changes the meaning of all later ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import is_dataclass
+from types import TracebackType
+from typing import Any
+from unittest import SkipTest
+
+from attrs import Factory, field, frozen
+from hypothesis import strategies as st
+from hypothesis.errors import HypothesisException
+
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.model.interface import Action
+from wavetank.stateful.own_invariants import is_failed_assertion
+from wavetank.stateful.strategy_values import listed_values
+
+
+class Draws(list[Any]):
+    """The values that a rule drew from its ``st.data()`` argument, and their ``strategies``."""
+
+    strategies: Sequence[Any] = ()
+
+
+class _RecordingData:
+    """Stands in for Hypothesis's ``data`` object and records what is drawn."""
+
+    def __init__(self, data: st.DataObject, draws: Draws) -> None:
+        self._data, self._draws = data, draws
+
+    def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
+        self._draws.append(self._data.draw(strategy, label=label))
+        self._draws.strategies = (*self._draws.strategies, strategy)
+        return copy_containers(self._draws[-1])
+
+
+class _ReplayedData:
+    """Stands in for Hypothesis's ``data`` object and returns the recorded values."""
+
+    def __init__(self, draws: Draws) -> None:
+        self._draws, self._count = draws, 0
+
+    def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
+        draws, count = self._draws, self._count
+        if count == len(draws):
+            raise InvalidScript("the rule draws more values than were recorded")
+        value, self._count = draws[count], count + 1
+        if len(draws.strategies) == count:
+            draws.strategies = (*draws.strategies, strategy)
+        # A choice among present objects must not return one that shrinking has removed.
+        choices = listed_values(strategy)
+        if choices is not None and value not in choices:
+            raise InvalidScript("a recorded value is no longer among the choices")
+        if getattr(strategy, "is_empty", False):
+            raise InvalidScript("there is nothing to draw")
+        return copy_containers(value)
+
+
+class InvalidScript(BaseException):
+    """A call cannot be repeated in the present state. Users' handlers must not catch this."""
+
+
+def is_failure(error: BaseException) -> bool:
+    """Return whether an exception is a test failure, and not control flow or bad input."""
+    if isinstance(error, Exception):
+        return not isinstance(error, HypothesisException | BadInput | SkipTest)
+    return is_failed_assertion(error)
+
+
+def copy_containers(value: Any) -> Any:
+    """Copy containers and mutable dataclasses, so that a rule may change its argument."""
+    if is_dataclass(value) and not isinstance(value, Hashable):  # it is mutable
+        return deepcopy(value)
+    if type(value) in (list, set):
+        return type(value)(map(copy_containers, value))
+    return (
+        {key: copy_containers(item) for key, item in value.items()}
+        if type(value) is dict
+        else value
+    )
+
+
+@frozen(eq=False)
+class Call:
+    """A call of one of the user's rules, with its ``arguments`` by name."""
+
+    rule: str
+    arguments: Mapping[str, Any]
+
+    @classmethod
+    def record(cls, rule: str, arguments: Mapping[str, Any]) -> tuple[Call, dict[str, Any]]:
+        """Return the record of a call, and the arguments with which to make it."""
+        recorded, passed = {}, dict(arguments)
+        for name, value in arguments.items():
+            if isinstance(value, st.DataObject):
+                recorded[name] = draws = Draws()
+                passed[name] = _RecordingData(value, draws)
+            else:
+                recorded[name] = copy_containers(value)
+        return cls(rule, recorded), passed
+
+    def replayed_arguments(self) -> dict[str, Any]:
+        """Return the arguments with which to repeat the call."""
+        return {
+            name: _ReplayedData(value) if isinstance(value, Draws) else copy_containers(value)
+            for name, value in self.arguments.items()
+        }
+
+
+@frozen
+class Script:
+    """The ``entries`` of a run, and whether it ``ends`` with the recovery phase and ``teardown``.
+
+    ``start`` is where it begins, for a machine that draws that: the draw, or a configuration.
+    With ``fair_time``, healthy components finish their work before each step that passes time.
+    """
+
+    entries: tuple[Action | Call, ...]
+    ends: bool = False
+    start: Any = field(default=None, repr=False)
+    fair_time: bool = False
+
+
+@frozen
+class Span:
+    """An ``entry`` of a script, and the range of the run's actions that it produced."""
+
+    entry: Action | Call
+    start: int
+    stop: int
+
+
+@frozen(eq=False)
+class Failure:
+    """A failed run of a machine.
+
+    - ``machine``: its class.
+    - ``name``: the invariant or rule that failed, and ``error``, what it raised.
+    - ``is_built_in``: whether that is an invariant of the model, as opposed to the machine's own.
+    - ``run``: the run, whose actions before ``first_action`` are the machine's set-up.
+    - ``spans``, ``ends``, ``start``, ``fair_time``: the script that was executed.
+    """
+
+    machine: type[Any]
+    name: str
+    error: BaseException
+    is_built_in: bool
+    run: Run[Any]
+    first_action: int
+    spans: tuple[Span, ...]
+    ends: bool
+    start: Any = None
+    traceback: TracebackType | None = field(
+        default=Factory(lambda self: self.error.__traceback__, takes_self=True)
+    )
+    fair_time: bool = False
+
+    @property
+    def script(self) -> Script:
+        """The script that reproduces the failure."""
+        entries = tuple(span.entry for span in self.spans)
+        return Script(entries, self.ends, self.start, self.fair_time)
+
+    def is_like(self, other: Failure) -> bool:
+        """Return whether both are the same kind of error from the same invariant or rule."""
+        return self.name == other.name and type(self.error) is type(other.error)
+
+
+Attempt = Callable[[Iterable[Action | Call]], tuple[Action | Call, ...] | None]
+"""Runs entries. Returns those that were executed if they fail in the same way, and else None."""
+
+
+def shrink_entries(
+    entries: tuple[Action | Call, ...], attempt: Attempt, has_budget: Callable[[], bool]
+) -> tuple[Action | Call, ...]:
+    """Delete entries until no single one can be deleted, or the budget is spent.
+
+    Whole groups go first, such as all steps of one controller, because most have no part in a
+    failure. Then come ever smaller chunks (delta debugging), and last pairs that undo each other.
+    """
+    best = entries
+
+    def keep_if_failing(candidate: tuple[Action | Call, ...]) -> bool:
+        nonlocal best
+        executed = attempt(candidate) if len(candidate) < len(best) and has_budget() else None
+        if executed is not None and len(executed) < len(best):
+            best = executed
+            return True
+        return False
+
+    for group in dict.fromkeys(label for entry in best for label in _groups(entry)):
+        keep_if_failing(tuple(entry for entry in best if group not in _groups(entry)))
+    size = max(len(best) // 4, 1)
+    while has_budget():
+        length = end = len(best)
+        while end > 0:
+            start = max(end - size, 0)
+            keep_if_failing(best[:start] + best[end:])
+            end = min(start, len(best))
+        if size == 1 and len(best) == length:
+            pairs = ((i, j) for i in range(length) for j in range(i + 1, length))
+            if length > 12 or not any(
+                keep_if_failing(best[:i] + best[i + 1 : j] + best[j + 1 :]) for i, j in pairs
+            ):
+                break
+        size = max(size // 2, 1)
+    return best
+
+
+def _groups(entry: Action | Call) -> tuple[str, ...]:
+    """Return the groups of an entry: its rule, or its kind of action and its process."""
+    if isinstance(entry, Call):
+        return (f"rule {entry.rule}",)
+    process = getattr(entry, "process", None)
+    return (type(entry).kind(), *([f"process {process}"] if process else []))

@@ -1,0 +1,20 @@
+"""Hypothesis strategies for Kubernetes clusters and their parts.
+
+They favour boundary values, scarce capacity and overlapping selectors, and shrink to the simplest
+cluster: one node, and a Deployment ``web`` with one replica. Hunts use the same generator::
+
+    class Budgets(KubeMachine):
+        clusters = strategies.clusters(workloads=strategies.workloads("StatefulSet"))
+"""
+
+from wavetank.search.generation.strategies import (
+    api_servers,
+    clusters,
+    nodes,
+    pods,
+    policies,
+    storage,
+    workloads,
+)
+
+__all__ = ["api_servers", "clusters", "nodes", "pods", "policies", "storage", "workloads"]
