@@ -36,10 +36,10 @@ from wavetank.model.api.workloads import Deployment, DeploymentSpec
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
+from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.recovery import happenings
 from wavetank.model.cluster.servers import Compact
 from wavetank.model.cluster.users import RollOut
-from wavetank.model.cluster.work import CatchUp, Relist
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action

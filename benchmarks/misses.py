@@ -15,8 +15,8 @@ from attrs import evolve
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.digest import digest
+from wavetank.search.hunts.detection_benchmark import build_benchmark_request
 from wavetank.search.hunts.hunt import HuntOptions, hunt
-from wavetank.search.hunts.kill_table import build_benchmark_request
 
 
 def outcome_of(world: Any) -> str:

@@ -29,10 +29,10 @@ from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.raft import RAFT
 from wavetank.model.raft.group.administration import ChangeMember, ReplaceMember
-from wavetank.model.raft.group.chores import ApplyEntry, HearDisk, Sync
 from wavetank.model.raft.group.clocks import TimeOut
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.requests import Propose
+from wavetank.model.raft.group.storage_actions import ApplyEntry, HearDisk, Sync
 from wavetank.search.explore.bounds import build_search_problem
 from wavetank.search.explore.explore import explore
 from wavetank.search.explore.space import SearchProblem

@@ -15,7 +15,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
@@ -23,8 +23,8 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.cache import snapshot_of
-from wavetank.model.scheduler.decision import decide
 from wavetank.model.scheduler.memory import Memory
+from wavetank.model.scheduler.node_selection import decide
 from wavetank.model.scheduler.spread import HARD, HOSTNAME, SOFT, SYSTEM
 
 WORKLOADS = 23

@@ -27,7 +27,7 @@ from wavetank.invariants.invariant import Level
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Model
-from wavetank.search.hunts.harm import search_for_harm
+from wavetank.search.hunts.impact_search import search_for_harm
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 

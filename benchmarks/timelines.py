@@ -66,7 +66,7 @@ def time_singles(folder, workloads, faults):
     from wavetank.invariants.checker import Checker
     from wavetank.manifests.inventory.configuration import load_manifest_world
     from wavetank.search.timelines.search import Stage, TimelineSearch
-    from wavetank.search.timelines.subject import Subject
+    from wavetank.search.timelines.target import Subject
     from wavetank.stateful.overhead import rare_collections
 
     path = folder / "app.yaml"

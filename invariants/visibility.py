@@ -48,7 +48,7 @@ PRIVATE_IN_RAFT = frozenset(
 """The bookkeeping of etcd-io/raft and of etcd's watches and leases. Raft's figure 2 is public."""
 
 _INVARIANTS, _MODEL = "wavetank.invariants.", "wavetank.model."
-_OPAQUE = {"wavetank.model.same", "wavetank.invariants.invariant"}
+_OPAQUE = {"wavetank.model.identity_cache", "wavetank.invariants.invariant"}
 """Memoizers and decorators, whose globals and closures hold unrelated values."""
 
 _LIBRARIES = sys.stdlib_module_names | {"attr", "attrs", "z3"}

@@ -1,7 +1,7 @@
 """Canonical forms: a value with its UIDs, terms, times and other sorts normalized.
 
 Two states that differ only in their UIDs, absolute terms or clock values have the same form if
-those sorts are normalized. Sorts are read from the annotations (``model/sorts.py``), so this module
+those sorts are normalized. Sorts are read from the annotations (``model/semantic_types.py``), so this module
 is independent of any model. A value without a treatment is kept as is: a missing annotation can
 make two forms differ, but never makes them equal.
 
@@ -20,7 +20,8 @@ from itertools import chain, cycle, repeat
 from operator import attrgetter
 from typing import Any
 
-from wavetank.model.annotated import (
+from wavetank.model.identity_cache import once
+from wavetank.model.type_structure import (
     Fields,
     Hint,
     Items,
@@ -31,7 +32,6 @@ from wavetank.model.annotated import (
     made_from,
     structure,
 )
-from wavetank.model.same import once
 from wavetank.model.values import frozen
 
 Treatment = Callable[[Sequence[Any]], Mapping[Any, Hashable]]

@@ -20,7 +20,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeAlias, TypeVar
 
 from wavetank.model.chunks import FULL, SMALL, Chunks, before, with_new
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 K = TypeVar("K")
 V = TypeVar("V")

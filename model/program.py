@@ -32,8 +32,8 @@ from weakref import ref
 
 from attrs import field
 
-from wavetank.model.annotated import SORT
 from wavetank.model.digest import FUNCTION_NAME
+from wavetank.model.type_structure import SORT
 from wavetank.model.values import frozen
 
 Asked = TypeVar("Asked")

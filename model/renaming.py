@@ -12,7 +12,8 @@ from functools import partial
 from operator import is_
 from typing import Any, TypeVar, get_args
 
-from wavetank.model.annotated import (
+from wavetank.model.evolve import evolve
+from wavetank.model.type_structure import (
     Fields,
     Hint,
     Items,
@@ -23,7 +24,6 @@ from wavetank.model.annotated import (
     made_from,
     structure,
 )
-from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 T = TypeVar("T")

@@ -51,8 +51,8 @@ def brief_hunts() -> Iterator[None]:
     """
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("wavetank.search.hunts.hunt.MAX_POLISH_STEPS", 0)
-        patch.setattr("wavetank.search.hunts.harm.TIMELINE_STEPS", 0)
-        patch.setattr("wavetank.search.hunts.harm.RANDOM_STEPS", 0)
+        patch.setattr("wavetank.search.hunts.impact_search.TIMELINE_STEPS", 0)
+        patch.setattr("wavetank.search.hunts.impact_search.RANDOM_STEPS", 0)
         yield
 
 

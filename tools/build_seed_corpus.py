@@ -79,7 +79,7 @@ MAX_EARLY_SEEDS = 12
 
 MARKS = (Sort.WRITTEN, Sort.PINNED, Sort.KILLS)
 
-_OF_CLUSTER = ("handling", "informers", "leadership", "processes", "servers", "suspension")
+_OF_CLUSTER = ("informers", "leadership", "processes", "request_handling", "servers", "suspension")
 PACKAGES = (
     *(each for each in KUBERNETES_PACKAGES if each != "wavetank.model.cluster"),
     *(f"wavetank.model.cluster.{name}" for name in _OF_CLUSTER),

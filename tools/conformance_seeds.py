@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.draft import Manifest, manifest, merged, to_object
 from wavetank.search.scenarios.seed_corpus import Scenario

@@ -204,7 +204,7 @@ def main() -> None:
         sys.exit("usage: python tools/protobuf_tables.py KUBE-APISERVER")
     programs = (Program(Path(sys.argv[1])), Program(Path(path)))  # the later one wins
     available = {name: (each, type) for each in programs for name, type in structs(each).items()}
-    from wavetank.model.api.rows import ROWS
+    from wavetank.model.api.kind_table import ROWS
 
     served = ((version, row.kind) for row in ROWS for version in (row.api_version, *row.served))
     pending = [openapi.struct_of(*each) or "" for each in served] + ALSO

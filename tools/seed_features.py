@@ -20,8 +20,8 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.apiserver.requests import Get, List
 from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileBegan, ReconcileRan
-from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.scenarios import combinations
 from wavetank.search.scenarios.phases import phase_of, phases_in

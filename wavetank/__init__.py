@@ -120,19 +120,21 @@ if TYPE_CHECKING:
     from wavetank.model.api.stored_kinds import (
         PriorityLevelConfiguration as PriorityLevelConfiguration,
     )
-    from wavetank.model.api.access import RbacRole as RbacRole
-    from wavetank.model.api.access import ClusterRole as ClusterRole
-    from wavetank.model.api.access import RoleBinding as RoleBinding
-    from wavetank.model.api.access import ClusterRoleBinding as ClusterRoleBinding
+    from wavetank.model.api.rbac import RbacRole as RbacRole
+    from wavetank.model.api.rbac import ClusterRole as ClusterRole
+    from wavetank.model.api.rbac import RoleBinding as RoleBinding
+    from wavetank.model.api.rbac import ClusterRoleBinding as ClusterRoleBinding
     from wavetank.model.api.webhooks import (
         MutatingWebhookConfiguration as MutatingWebhookConfiguration,
     )
     from wavetank.model.api.webhooks import (
         ValidatingWebhookConfiguration as ValidatingWebhookConfiguration,
     )
-    from wavetank.model.api.custom import CustomResourceDefinition as CustomResourceDefinition
-    from wavetank.model.api.custom import CustomKind as CustomKind
-    from wavetank.model.api.custom import CustomResource as CustomResource
+    from wavetank.model.api.custom_resources import (
+        CustomResourceDefinition as CustomResourceDefinition,
+    )
+    from wavetank.model.api.custom_resources import CustomKind as CustomKind
+    from wavetank.model.api.custom_resources import CustomResource as CustomResource
 
     # Parts of Kubernetes objects
     from wavetank.model.api.meta import ObjectMeta as ObjectMeta
@@ -168,8 +170,8 @@ if TYPE_CHECKING:
     from wavetank.model.api.kinds import owner_of as owner_of
     from wavetank.model.api.selectors import matches as matches
     from wavetank.model.api.pod import pod_template as pod_template
-    from wavetank.model.api.objects import decode_object as decode_object
-    from wavetank.model.api.objects import encode_object as encode_object
+    from wavetank.model.api.object_codec import decode_object as decode_object
+    from wavetank.model.api.object_codec import encode_object as encode_object
     from wavetank.model.frozen_map import FrozenMap as FrozenMap
     from attrs import evolve as evolve
     from attrs import frozen as frozen
@@ -189,10 +191,10 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.users import Drain as Drain
     from wavetank.model.cluster.users import RemoveNode as RemoveNode
     from wavetank.model.cluster.users import AddNode as AddNode
-    from wavetank.model.cluster.rare_wishes import RollBack as RollBack
-    from wavetank.model.cluster.rare_wishes import TaintNode as TaintNode
-    from wavetank.model.cluster.rare_wishes import UntaintNode as UntaintNode
-    from wavetank.model.cluster.rare_wishes import LabelNode as LabelNode
+    from wavetank.model.cluster.rare_user_operations import RollBack as RollBack
+    from wavetank.model.cluster.rare_user_operations import TaintNode as TaintNode
+    from wavetank.model.cluster.rare_user_operations import UntaintNode as UntaintNode
+    from wavetank.model.cluster.rare_user_operations import LabelNode as LabelNode
     from wavetank.model.cluster.failures import CrashNode as CrashNode
     from wavetank.model.cluster.failures import CutNode as CutNode
     from wavetank.model.cluster.failures import HealNode as HealNode
@@ -202,7 +204,7 @@ if TYPE_CHECKING:
     from wavetank.model.cluster.containers import BecomeReady as BecomeReady
     from wavetank.model.cluster.containers import LoseReadiness as LoseReadiness
     from wavetank.model.cluster.containers import ContainerCrashes as ContainerCrashes
-    from wavetank.model.cluster.work import Reconcile as Reconcile
+    from wavetank.model.cluster.process_actions import Reconcile as Reconcile
     from wavetank.model.assembled.action_aliases import CrashProcess as CrashProcess
     from wavetank.model.assembled.action_aliases import RestartProcess as RestartProcess
     from wavetank.model.assembled.action_aliases import CrashMember as CrashMember
@@ -270,12 +272,12 @@ if TYPE_CHECKING:
     from wavetank.model.client.controller import Controller as Controller
     from wavetank.model.client.view import View as View
     from wavetank.model.client.controller import WatchEvent as WatchEvent
-    from wavetank.model.client.asks import Reconciled as Reconciled
-    from wavetank.model.client.asks import Reconciling as Reconciling
-    from wavetank.model.client.asks import try_again as try_again
-    from wavetank.model.client.asks import Look as Look
-    from wavetank.model.client.asks import Remember as Remember
-    from wavetank.model.client.asks import Recall as Recall
+    from wavetank.model.client.effects import Reconciled as Reconciled
+    from wavetank.model.client.effects import Reconciling as Reconciling
+    from wavetank.model.client.effects import try_again as try_again
+    from wavetank.model.client.effects import Look as Look
+    from wavetank.model.client.effects import Remember as Remember
+    from wavetank.model.client.effects import Recall as Recall
     from wavetank.model.apiserver.requests import Request as Request
     from wavetank.model.apiserver.requests import Response as Response
     from wavetank.model.apiserver.requests import Get as Get
@@ -291,7 +293,7 @@ if TYPE_CHECKING:
     from wavetank.model.scheduler.plugin import Plugin as Plugin
     from wavetank.model.scheduler.snapshot import NodeInfo as NodeInfo
     from wavetank.model.scheduler.snapshot import Snapshot as Snapshot
-    from wavetank.model.scheduler.refusal import Refusal as Refusal
+    from wavetank.model.scheduler.rejection import Refusal as Refusal
     from wavetank.model.scheduler.plugin import Wait as Wait
 
     # Adapters for custom kinds

@@ -14,8 +14,8 @@ from hypothesis.errors import HypothesisException
 
 from wavetank import key_of
 from wavetank.invariants.invariant import InvariantViolation
+from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import Receive, Reconcile, Send
 from wavetank.stateful import KubeMachine
 
 

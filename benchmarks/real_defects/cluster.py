@@ -17,7 +17,7 @@ from threading import Lock
 from typing import Any, Self
 
 from wavetank.core.support.processes import Process
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.programs.kubernetes.releases import Release
 from wavetank.selftest.conformance.cluster.proxy import GateProxy
 from wavetank.selftest.conformance.kubernetes.record.real_server import (

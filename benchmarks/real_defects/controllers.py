@@ -10,7 +10,7 @@ from benchmarks.real_defects.cluster import POD_SPEC, Cluster, name_of, pause, s
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.kubernetes.programs import command_for
 from wavetank.programs.operators.process.clock import GO_VARIABLES
-from wavetank.programs.operators.process.group import ProcessGroup
+from wavetank.programs.operators.process.process_group import ProcessGroup
 
 WEB = {"app": "web"}
 SELECTOR = {"selector": {"matchLabels": WEB}}

@@ -7,9 +7,9 @@ from typing import Any
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import HealNode
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
-from wavetank.model.cluster.work import Restart
 from wavetank.model.interface import Action, Model
 
 _RAFT_REPAIRS = ("raft.restart", "raft.heal")

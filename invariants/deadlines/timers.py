@@ -15,11 +15,12 @@ from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.node import Node
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import due_in
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.cluster.kubectl import Drained
-from wavetank.model.controllers import node_lifecycle, pod_garbage
+from wavetank.model.controllers import node_lifecycle
+from wavetank.model.controllers import pod_gc as pod_garbage
 from wavetank.model.controllers.node_lifecycle import MONITOR, MONITOR_SECONDS, NODE_LIFECYCLE
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.kubelet import HEARTBEAT, HEARTBEAT_SECONDS, kubelet_of

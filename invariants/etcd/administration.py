@@ -14,10 +14,10 @@ from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.model.etcd.auth import ROOT, Auth
 from wavetank.model.etcd.call import ITSELF
 from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.maintenance_requests import HashKV, HashKVReply, StatusReply
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
+from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.requests import Refused
 from wavetank.model.etcd.snapshot_actions import works_behind
 from wavetank.model.frozen_map import FrozenMap

@@ -41,7 +41,7 @@ from wavetank.model.etcd.server import Server
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import Restarted
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 _REVISION_PRESERVING = Compact | LeaseRequest
 

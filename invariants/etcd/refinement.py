@@ -22,12 +22,12 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.raft.quorums import Members, changed_members
 from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.hosting import backend_of, server_of
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed
+from wavetank.model.etcd.raft_adapter import backend_of, server_of
 from wavetank.model.etcd.requests import Refused, Reply
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action
-from wavetank.model.same import once
 
 
 @frozen

@@ -16,8 +16,8 @@ from wavetank.invariants.raft.liveness import rounds_to_settle
 from wavetank.invariants.raft.quorums import Members, changed_members
 from wavetank.invariants.visibility import public_fact
 from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.hosting import backend_of, newest_configuration, server_of
 from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.raft_adapter import backend_of, newest_configuration, server_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 

@@ -54,7 +54,7 @@ from wavetank.model.etcd.requests import (
     TxnReply,
 )
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 _RELATIONS: Mapping[str, Callable[[Any, Any], bool]] = {
     "=": operator.eq,

@@ -20,7 +20,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.observed import Committed, Restarted, Restored
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 IndexesByRequest = FrozenMap[str, tuple[int, ...]]
 

@@ -14,6 +14,7 @@ from attrs import evolve, frozen
 
 from wavetank.invariants.selection import matches_node_affinity, selector_matches
 from wavetank.model.api.codec import Undecodable, decode, encode
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
@@ -24,7 +25,6 @@ from wavetank.model.api.storage import (
     PersistentVolumeClaimSpec,
     StorageClass,
 )
-from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
 
 ZONE_LABEL = "topology.kubernetes.io/zone"

@@ -16,9 +16,9 @@ from wavetank.invariants.statements import (
     describe_failed_request,
 )
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.wire import thaw
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Called, Requested

@@ -30,8 +30,8 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.machines.observed import RulesWritten
+from wavetank.model.semantic_types import Moment
 from wavetank.model.services.outcome import ANSWERED, Requested
-from wavetank.model.sorts import Moment
 
 PodUidsByService = FrozenMap[str, frozenset[str]]
 """The UIDs of all pods that each Service has ever selected, by Service key."""

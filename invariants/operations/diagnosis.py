@@ -20,22 +20,22 @@ from wavetank.invariants.statements import (
     state,
     state_rejection,
 )
-from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.causes import Cause
-from wavetank.model.api.claims import class_name, class_of, waits_for_a_pod
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.devices import claim_references
 from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.api.volume_binding import class_name, class_of, waits_for_a_pod
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.start import binds_claims
+from wavetank.model.cluster.initial_state import binds_claims
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 MAX_NODE_POD_PAIRS = 50_000
 """Number of nodes times pods above which the per-node reasons are not computed."""

@@ -40,7 +40,7 @@ from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-from wavetank.model.sorts import NodeName
+from wavetank.model.semantic_types import NodeName
 
 LACKS_PODS_SUFFIX = "has too few ready pods"
 """The end of the first evidence message for a workload that lacks ready pods."""

@@ -26,7 +26,7 @@ from wavetank.invariants.statements import (
     state,
 )
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.apiserver.requests import Create, Delete, Get, target_of

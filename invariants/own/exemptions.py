@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.cluster.cluster import ControlPlane
 

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.own.sources import PRUNING_SOURCE
 from wavetank.invariants.own.tracking import controller_for_process
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.structural.reading import read
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.structural.prune_and_default import read
 from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane

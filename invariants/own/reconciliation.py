@@ -44,19 +44,19 @@ from wavetank.invariants.own.tracking import (
     stir,
 )
 from wavetank.invariants.own.trial_restart import TrialResult, run_trial_restart
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import KubeObject, is_deleting, key_of
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action
-from wavetank.model.same import once
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MAX_CONSECUTIVE_WRITES = 8
 """Number of consecutive writes to one object, with no other change, that counts as a hot loop."""

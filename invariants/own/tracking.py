@@ -17,12 +17,12 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.client.process import Running
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Moment, ObjectKey, ProcessName, Uid
+from wavetank.model.semantic_types import Moment, ObjectKey, ProcessName, Uid
 
 _registered: dict[ProcessName, Controller] = {}
 

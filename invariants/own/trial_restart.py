@@ -13,13 +13,13 @@ from wavetank.model.assembled.kube import kube_layer
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.processes import crash, start_process, with_process
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import Same
 from wavetank.model.interface import Model
 from wavetank.model.program import ProgramError
-from wavetank.model.same import Same
 from wavetank.model.values import frozen
 
 MAX_QUEUE_PASSES = 8

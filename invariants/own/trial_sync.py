@@ -10,12 +10,13 @@ from collections.abc import Hashable, Iterable
 from wavetank.model.assembled.kube import STOCK, cast_of
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
-from wavetank.model.cluster import handling, processes
+from wavetank.model.cluster import processes
+from wavetank.model.cluster import request_handling as handling
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.program import ProgramError
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MAX_REQUESTS = 50
 """Maximum number of requests that a trial sends in search of a write."""

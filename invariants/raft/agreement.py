@@ -21,7 +21,7 @@ from wavetank.model.raft.group.observed import (
     Restored,
 )
 from wavetank.model.raft.log import Entry, Snapshot
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 
 NO_ENTRIES: FrozenMap[Index, Entry] = FrozenMap()
 

@@ -19,6 +19,7 @@ from wavetank.invariants.raft.quorums import (
     members_of,
     nodes_of,
 )
+from wavetank.model.identity_cache import once
 from wavetank.model.raft.group.application import ValueList
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
@@ -26,8 +27,7 @@ from wavetank.model.raft.log import Entry, shared_by
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.raft.progress import ProgressState
-from wavetank.model.same import once
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def _allows_conf_changes(group: RaftGroup) -> bool:

@@ -26,7 +26,7 @@ from wavetank.model.raft.group.observed import BecameLeader, Promised
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
-from wavetank.model.sorts import Ascending, MemberId, Term
+from wavetank.model.semantic_types import Ascending, MemberId, Term
 
 
 @always("raft", source="Raft paper, figure 3 and section 5.2", reads=members_of)

@@ -21,7 +21,7 @@ from wavetank.invariants.raft.quorums import (
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.node import Node, Role
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 BASE_ROUNDS = 40
 

@@ -18,7 +18,7 @@ from wavetank.model.interface import Action
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import Log, shared_by
 from wavetank.model.raft.node import NONE, Node, Role, Stable
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def _first_mismatch(left: Log, right: Log) -> Index | None:

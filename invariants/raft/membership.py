@@ -12,7 +12,7 @@ from wavetank.invariants.raft.quorums import (
 )
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.member import Member
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 
 @always("raft", source="etcd-io/raft confchange/confchange.go checkInvariants", each=members_of)

@@ -9,14 +9,14 @@ from collections.abc import Collection, Iterator
 from itertools import combinations
 
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import once
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.disk import Disk
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import Log, shared_by
 from wavetank.model.raft.node import Node, Role
-from wavetank.model.same import once
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 
 Members = FrozenMap[MemberId, Member]
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.public_facts import sent_to_api_servers
-from wavetank.model.api.access import User
+from wavetank.model.api.rbac import User
 from wavetank.model.cluster.clients import Call, Responded
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action

@@ -15,10 +15,10 @@ from itertools import takewhile
 from typing import Any
 
 from wavetank.invariants.kube.oracle.object_diff import desired_state
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import json_value
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
 
 Entries = list[list[Any]]

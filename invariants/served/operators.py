@@ -22,10 +22,10 @@ from wavetank.invariants.served.final_state import (
     mock_entries,
     object_name,
 )
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import json_text, json_value
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR, LeftAlone, MockStateRecorded

@@ -28,11 +28,11 @@ from wavetank.invariants.served.operators import (
     made_by_the_operator,
     state_of_the_mocks,
 )
-from wavetank.model.api.attachment import claims_of
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import json_text, json_value
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.volume_attachment import claims_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR, USER, LeftAlone

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest
 from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.values import frozen
 
 

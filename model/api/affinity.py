@@ -5,9 +5,9 @@ Models ``Affinity`` (core/v1). This module only defines the values; the schedule
 
 from __future__ import annotations
 
-from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requirement
-from wavetank.model.api.wire import NOTHING, Rest, wire
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.values import frozen
 
 

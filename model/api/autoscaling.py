@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import Condition, ObjectMeta
-from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Since
+from wavetank.model.semantic_types import Since
 from wavetank.model.values import frozen
 
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, GatedCause
 from wavetank.model.api.feature_gates import gate_hint
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.frozen_map import FrozenMap
 
 Causes = Iterator[Cause]

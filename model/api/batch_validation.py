@@ -9,16 +9,16 @@ from collections.abc import Iterator
 
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import CronJob, CronJobSpec, Job, JobSpec
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import encode
+from wavetank.model.api.cron_syntax import not_a_schedule
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.label_validation import among, not_negative
-from wavetank.model.api.names import not_a_qualified_name
+from wavetank.model.api.name_formats import not_a_qualified_name
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.pod_validation import template_is_good
-from wavetank.model.api.schedules import not_a_schedule
-from wavetank.model.api.struct_rules import carried_is_good
-from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.struct_validation import carried_is_good
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]

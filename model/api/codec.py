@@ -18,11 +18,8 @@ from typing import Any, TypeVar
 
 import attrs
 
-from wavetank.model.annotated import without_sort
 from wavetank.model.api.causes import INVALID, REQUIRED, TYPE_INVALID, join, words
-from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
-from wavetank.model.api.times import format_time, parse_time
-from wavetank.model.api.wire import (
+from wavetank.model.api.json_mapping import (
     ABSENT,
     NOTHING,
     Mark,
@@ -34,9 +31,12 @@ from wavetank.model.api.wire import (
     thaw,
     wire_of,
 )
+from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
+from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
+from wavetank.model.type_structure import without_sort
 from wavetank.model.values import frozen
 
 T = TypeVar("T")

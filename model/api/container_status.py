@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.wire import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Mark
+from wavetank.model.semantic_types import Mark
 from wavetank.model.values import frozen
 
 

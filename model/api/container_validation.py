@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import (
     DUPLICATE,
     FORBIDDEN,
@@ -18,10 +17,11 @@ from wavetank.model.api.causes import (
     Cause,
 )
 from wavetank.model.api.label_validation import is_supported, not_negative
-from wavetank.model.api.names import not_a_label, not_a_port_name, not_a_qualified_name
+from wavetank.model.api.name_formats import not_a_label, not_a_port_name, not_a_qualified_name
 from wavetank.model.api.pod import Container, ContainerPort, Probe
 from wavetank.model.api.quantity import format_amount, parse_quantity
-from wavetank.model.api.struct_rules import carried_is_good, one_handler
+from wavetank.model.api.struct_validation import carried_is_good, one_handler
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 
 Causes = Iterator[Cause]
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.values import frozen
 
 

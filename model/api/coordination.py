@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.wire import NOTHING, Rest, wire
-from wavetank.model.sorts import Mark, Moment, Unread
+from wavetank.model.semantic_types import Mark, Moment, Unread
 from wavetank.model.values import frozen
 
 NODE_LEASES = "kube-node-lease"

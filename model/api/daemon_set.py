@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.wire import NOTHING, Rest, wire
-from wavetank.model.sorts import Generation, Steady
+from wavetank.model.semantic_types import Generation, Steady
 from wavetank.model.values import frozen
 
 

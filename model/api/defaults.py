@@ -13,11 +13,11 @@ from typing import Any, TypeVar
 
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler, cpu_at
 from wavetank.model.api.batch import CronJob, Job
-from wavetank.model.api.carried import completed, with_defaults, within
 from wavetank.model.api.codec import decode, encode, filled
 from wavetank.model.api.config import Secret
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
+from wavetank.model.api.json_mapping import ABSENT, NOTHING, Rest
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodTemplate
@@ -25,8 +25,8 @@ from wavetank.model.api.quota import LimitRange
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import PartitionedUpdate, StatefulSet
 from wavetank.model.api.storage import PersistentVolume
+from wavetank.model.api.untyped_fields import completed, with_defaults, within
 from wavetank.model.api.webhooks import WebhookConfiguration
-from wavetank.model.api.wire import ABSENT, NOTHING, Rest
 from wavetank.model.api.workloads import (
     Deployment,
     ReplicaSet,

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.carried import items_of, text_of, with_defaults, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import filled
+from wavetank.model.api.json_mapping import NOTHING, Rest
 from wavetank.model.api.label_validation import among, needed
 from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.wire import NOTHING, Rest
+from wavetank.model.api.untyped_fields import items_of, text_of, with_defaults, within
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 

@@ -9,18 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar
 
-from wavetank.model.api.carried import items_of, text_of, with_defaults
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
+from wavetank.model.api.json_mapping import NOTHING, Rest
 from wavetank.model.api.label_validation import is_supported, named, needed
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.names import (
+from wavetank.model.api.name_formats import (
     not_a_label,
     not_a_qualified_name,
     not_a_subdomain,
     not_an_address,
 )
 from wavetank.model.api.service_validation import special_use
-from wavetank.model.api.wire import NOTHING, Rest
+from wavetank.model.api.untyped_fields import items_of, text_of, with_defaults
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 

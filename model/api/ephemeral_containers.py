@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, NOT_FOUND, Cause
 from wavetank.model.api.codec import decode
 from wavetank.model.api.container_validation import container_is_good
+from wavetank.model.api.json_mapping import Rest, thaw
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.pod_validation import EPHEMERAL
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.untyped_fields import items_of, text_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 

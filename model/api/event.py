@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import ObjectReference
-from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.values import frozen
 
 

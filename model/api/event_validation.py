@@ -11,7 +11,7 @@ from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import encode
 from wavetank.model.api.event import Event
 from wavetank.model.api.label_validation import key_is_good, named
-from wavetank.model.api.names import not_a_subdomain
+from wavetank.model.api.name_formats import not_a_subdomain
 
 STRICT = "events.k8s.io/v1"
 """The API version to which :func:`strictly` also applies."""

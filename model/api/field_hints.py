@@ -16,9 +16,9 @@ import attrs
 from wavetank.model.api.causes import nearest
 from wavetank.model.api.codec import layout
 from wavetank.model.api.kind_names import built_in_kind_for
+from wavetank.model.api.kind_table import ROWS
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.queries import Queries
-from wavetank.model.api.rows import ROWS
 from wavetank.model.api.schema.openapi import struct, struct_of
 from wavetank.model.frozen_map import FrozenMap
 

@@ -12,7 +12,7 @@ import attrs
 from attrs import field
 
 from wavetank.model.api import defaults, validation
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.structural.schema import Schema
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen

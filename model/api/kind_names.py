@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, TypeAlias
 
 from wavetank.model.api.causes import nearest
-from wavetank.model.api.custom import CustomKind, CustomResource
-from wavetank.model.api.rows import KINDS, ROWS
+from wavetank.model.api.custom_resources import CustomKind, CustomResource
+from wavetank.model.api.kind_table import KINDS, ROWS
 
 AnyKind: TypeAlias = type[Any] | CustomKind | str
 """A kind, given as its class (``Pod``), as a :class:`CustomKind` or by name (``"Pod"``)."""

@@ -16,11 +16,11 @@ from functools import cache, lru_cache
 
 from wavetank.model.api import validation
 from wavetank.model.api.causes import Cause
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kind_table import KINDS, ROWS, Kind
 from wavetank.model.api.meta import KubeObject, OwnerReference, key_of
-from wavetank.model.api.rows import KINDS, ROWS, Kind
 from wavetank.model.api.structural.schema import schema_of
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 
 _BY_VERSION: Mapping[tuple[str, str], Kind] = {
     (api_version, row.kind): row

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.names import not_a_label_value
-from wavetank.model.api.names import not_a_qualified_name as not_a_key
+from wavetank.model.api.name_formats import not_a_label_value
+from wavetank.model.api.name_formats import not_a_qualified_name as not_a_key
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import LabelSelector, Requirement
 

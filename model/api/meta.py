@@ -13,10 +13,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Protocol
 
-from wavetank.model.api.wire import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Generation, Moment, Namespace, ObjectName, Since, Stamp, Uid
+from wavetank.model.semantic_types import (
+    Generation,
+    Moment,
+    Namespace,
+    ObjectName,
+    Since,
+    Stamp,
+    Uid,
+)
 from wavetank.model.values import frozen
 
 

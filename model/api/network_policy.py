@@ -1,6 +1,6 @@
 """NetworkPolicy and IngressClass types, with defaulting and validation.
 
-Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1). ``services/policy.py`` enforces the
+Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1). ``services/network_policy.py`` enforces the
 policies.
 """
 
@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import ClassVar
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import decode, filled
+from wavetank.model.api.json_mapping import NOTHING, Rest, thaw
 from wavetank.model.api.label_validation import among, needed, selector_is_good
 from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.names import not_a_port_name, not_a_subdomain
+from wavetank.model.api.name_formats import not_a_port_name, not_a_subdomain
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.wire import NOTHING, Rest, thaw
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen

@@ -9,19 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.address import IPAddress
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.container_validation import port_is_good
 from wavetank.model.api.ingress import Ingress
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.label_validation import among, is_supported, named, needed
-from wavetank.model.api.names import (
+from wavetank.model.api.name_formats import (
     not_a_label,
     not_a_port_name,
     not_a_subdomain,
     not_an_address,
 )
 from wavetank.model.api.service import EndpointSlice
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 
 Causes = Iterator[Cause]
 

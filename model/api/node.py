@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import Condition, ObjectMeta, condition
 from wavetank.model.api.selectors import Taint
-from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 

@@ -17,7 +17,7 @@ from wavetank.model.api.label_validation import (
     requirements_are_good,
     selector_is_good,
 )
-from wavetank.model.api.names import not_a_label, not_a_label_value, not_a_subdomain
+from wavetank.model.api.name_formats import not_a_label, not_a_label_value, not_a_subdomain
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import NodeSelectorTerm, Toleration
 

@@ -12,12 +12,12 @@ from typing import Any, ClassVar
 
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import Condition, ObjectMeta, condition, with_condition
 from wavetank.model.api.selectors import LabelSelector, Toleration
-from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Address, Mark, NodeName
+from wavetank.model.semantic_types import Address, Mark, NodeName
 from wavetank.model.values import frozen
 
 TERMINAL = ("Succeeded", "Failed")

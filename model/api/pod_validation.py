@@ -9,19 +9,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.container_validation import container_is_good, resource_is_good
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.label_validation import is_supported, key_is_good, labels_are_good
-from wavetank.model.api.names import not_a_label, not_a_qualified_name, not_a_subdomain
+from wavetank.model.api.name_formats import not_a_label, not_a_qualified_name, not_a_subdomain
 from wavetank.model.api.placement_validation import (
     affinity_is_good,
     spreads_are_good,
     toleration_is_good,
 )
 from wavetank.model.api.pod import PodSpec, PodTemplate
-from wavetank.model.api.struct_rules import carried_is_good, struct_is_good
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.struct_validation import carried_is_good, struct_is_good
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 
 Causes = Iterator[Cause]
 

@@ -11,16 +11,16 @@ from itertools import chain
 from typing import Any, TypeVar, overload
 
 from wavetank.model.api.causes import nearest
-from wavetank.model.api.custom import CustomKind, CustomResource
+from wavetank.model.api.custom_resources import CustomKind, CustomResource
 from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
-from wavetank.model.api.rows import KINDS
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
 
 Obj = TypeVar("Obj")
 Labels = Mapping[str, str] | LabelSelector

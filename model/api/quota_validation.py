@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.label_validation import among, key_is_good
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 
 Causes = Iterator[Cause]
 

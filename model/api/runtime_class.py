@@ -11,12 +11,12 @@ from typing import ClassVar
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.container_validation import resource_is_good
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.label_validation import labels_are_good
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.names import not_a_label
+from wavetank.model.api.name_formats import not_a_label
 from wavetank.model.api.placement_validation import toleration_is_good
 from wavetank.model.api.selectors import Toleration
-from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from wavetank.model.api.wire import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Moment, Seconds
+from wavetank.model.semantic_types import Moment, Seconds
 from wavetank.model.values import frozen
 
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Address, Namespace, NodeName, ObjectName, Uid
+from wavetank.model.semantic_types import Address, Namespace, NodeName, ObjectName, Uid
 from wavetank.model.values import frozen
 
 SERVICE_NAME_LABEL = "kubernetes.io/service-name"

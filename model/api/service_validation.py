@@ -21,7 +21,7 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.container_validation import port_is_good
 from wavetank.model.api.label_validation import is_supported, key_is_good, labels_are_good, named
-from wavetank.model.api.names import (
+from wavetank.model.api.name_formats import (
     not_a_label,
     not_a_network,
     not_a_qualified_name,
@@ -29,7 +29,7 @@ from wavetank.model.api.names import (
     not_an_address,
 )
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.struct_rules import carried_is_good, port_or_name
+from wavetank.model.api.struct_validation import carried_is_good, port_or_name
 
 Causes = Iterator[Cause]
 

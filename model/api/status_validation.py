@@ -13,10 +13,10 @@ from typing import Any
 
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import encode
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.label_validation import among, key_is_good, named, needed, not_negative
-from wavetank.model.api.names import not_a_subdomain, not_an_address
-from wavetank.model.api.struct_rules import struct_is_good
-from wavetank.model.api.wire import freeze
+from wavetank.model.api.name_formats import not_a_subdomain, not_an_address
+from wavetank.model.api.struct_validation import struct_is_good
 
 Causes = Iterator[Cause]
 Status = Mapping[str, Any]

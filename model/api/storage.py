@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.json_mapping import NOTHING, Rest, wire
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import ResourceRequirements
-from wavetank.model.api.wire import NOTHING, Rest, wire
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 

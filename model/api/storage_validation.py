@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.api.carried import within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import Undecodable, decode, encode
-from wavetank.model.api.names import not_a_qualified_name, not_a_subdomain
+from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.name_formats import not_a_qualified_name, not_a_subdomain
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from wavetank.model.api.struct_rules import carried_is_good
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.struct_validation import carried_is_good
+from wavetank.model.api.untyped_fields import within
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]

@@ -11,11 +11,11 @@ from collections.abc import Iterator, Mapping
 from ipaddress import ip_network
 from typing import Any, ClassVar
 
-from wavetank.model.api.carried import completed, text_of, with_defaults, within
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import filled
+from wavetank.model.api.json_mapping import NOTHING, Json, Rest
 from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.wire import NOTHING, Json, Rest
+from wavetank.model.api.untyped_fields import completed, text_of, with_defaults, within
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen

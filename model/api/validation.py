@@ -12,8 +12,6 @@ from base64 import b64decode
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from wavetank.model.api.amount_validation import count_or_percent
-from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.causes import (
     DUPLICATE,
     FORBIDDEN,
@@ -24,8 +22,10 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.coordination import Lease
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.ephemeral_containers import ephemeral_containers_are_good
+from wavetank.model.api.int_or_percent_validation import count_or_percent
+from wavetank.model.api.json_mapping import ABSENT, camel
 from wavetank.model.api.json_text import json_value
 from wavetank.model.api.label_keys import label_key_conflicts
 from wavetank.model.api.label_validation import (
@@ -38,7 +38,7 @@ from wavetank.model.api.label_validation import (
     selector_is_good,
 )
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference
-from wavetank.model.api.names import (
+from wavetank.model.api.name_formats import (
     not_a_config_key,
     not_a_label,
     not_a_label_value,
@@ -53,11 +53,11 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.pod_validation import EPHEMERAL, pod_spec_is_good
 from wavetank.model.api.policy import PodDisruptionBudget
-from wavetank.model.api.struct_rules import carried_is_good
-from wavetank.model.api.wire import ABSENT, camel
+from wavetank.model.api.struct_validation import carried_is_good
+from wavetank.model.api.untyped_fields import items_of, within
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
 
 Causes = Iterator[Cause]
 Rule = Callable[[Any], Causes]

@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import ClassVar, TypeAlias
 
-from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.container_validation import port_is_good
+from wavetank.model.api.json_mapping import NOTHING, Rest
 from wavetank.model.api.label_validation import among, needed
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.wire import NOTHING, Rest
+from wavetank.model.api.untyped_fields import items_of, text_of
 from wavetank.model.values import frozen
 
 

@@ -8,19 +8,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TypeAlias
 
-from wavetank.model.api.amount_validation import count_or_percent, is_none
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_FOUND, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
+from wavetank.model.api.int_or_percent_validation import count_or_percent, is_none
+from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.label_validation import named, needed, not_negative, selector_is_good
-from wavetank.model.api.names import not_a_label
+from wavetank.model.api.name_formats import not_a_label
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.pod_validation import template_is_good
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
 from wavetank.model.api.storage_validation import claim_template
-from wavetank.model.api.wire import ABSENT
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicationController
 from wavetank.model.evolve import evolve
 

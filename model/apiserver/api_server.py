@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.apiserver.asks import Ask
+from wavetank.model.apiserver.effects import Ask
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.apiserver.watch_cache import WatchCache, fill, receive
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Waiting
-from wavetank.model.sorts import MemberId, ProcessName
+from wavetank.model.semantic_types import MemberId, ProcessName
 from wavetank.model.values import frozen
 
 

@@ -15,9 +15,8 @@ from typing import Any
 from wavetank.model.api.causes import UNKNOWN, Cause
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.schema.shapes import Schema, Shape, shape_of
-from wavetank.model.api.structural.reading import undeclared
-from wavetank.model.apiserver.by_shape import fields_of, indistinct, merged, with_named, without
+from wavetank.model.api.schema.merge_schema import Schema, Shape, shape_of
+from wavetank.model.api.structural.prune_and_default import undeclared
 from wavetank.model.apiserver.field_paths import NO_FIELDS, Fields, Path, in_order, text_of, tree_of
 from wavetank.model.apiserver.json_patch import check_depth
 from wavetank.model.apiserver.last_applied import KUBECTL, still_as_applied, with_last_applied
@@ -37,7 +36,14 @@ from wavetank.model.apiserver.managed_fields import (
     without_reset,
 )
 from wavetank.model.apiserver.patch import without_nulls
-from wavetank.model.apiserver.unpatchable import malformed, unexpected
+from wavetank.model.apiserver.patch_errors import malformed, unexpected
+from wavetank.model.apiserver.structured_merge import (
+    fields_of,
+    indistinct,
+    merged,
+    with_named,
+    without,
+)
 from wavetank.model.values import frozen
 
 BEFORE_FIRST_APPLY = "before-first-apply"

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from urllib.parse import unquote
 
-from wavetank.model.api.access import (
+from wavetank.model.api.rbac import (
     ANONYMOUS,
     AUTHENTICATED,
     UNAUTHENTICATED,
@@ -17,8 +17,8 @@ from wavetank.model.api.access import (
     account_of,
     service_account_user,
 )
-from wavetank.model.api.carried import text_of
-from wavetank.model.apiserver.asks import Part
+from wavetank.model.api.untyped_fields import text_of
+from wavetank.model.apiserver.effects import Part
 from wavetank.model.apiserver.options import flag_in, query_of
 from wavetank.model.apiserver.rbac import Access, Policy, cached_policy
 from wavetank.model.apiserver.rendering import HttpResponse, failure

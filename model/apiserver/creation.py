@@ -11,30 +11,30 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.batch import Job
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.devices import CLAIM_KINDS, admin_access_causes
 from wavetank.model.api.job_selector import new_selector_is_good, with_own_selector
 from wavetank.model.api.kinds import causes_of_new, kind_named, store_key, store_key_of
 from wavetank.model.api.label_keys import with_label_keys
 from wavetank.model.api.meta import Condition, key_of
-from wavetank.model.api.objects import as_stored
+from wavetank.model.api.object_codec import as_stored
 from wavetank.model.api.pod import Pod, is_gated
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.addresses import give_back, give_to
-from wavetank.model.apiserver.admission.about import CREATE, About
+from wavetank.model.apiserver.admission.attributes import CREATE, About
 from wavetank.model.apiserver.admission.chain import admitted, refused
-from wavetank.model.apiserver.asks import Handler, NewName, NewUid, Part, read
-from wavetank.model.apiserver.custom import as_in_storage, custom_causes
-from wavetank.model.apiserver.definitions import establish, unaccepted
+from wavetank.model.apiserver.crd_lifecycle import establish, unaccepted
+from wavetank.model.apiserver.custom_resources import as_in_storage, custom_causes
+from wavetank.model.apiserver.effects import Handler, NewName, NewUid, Part, read
 from wavetank.model.apiserver.errors import already_exists, invalid
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
 from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.apiserver.service_allocation import give_back, give_to
 from wavetank.model.apiserver.strategies import prepared_for_create
-from wavetank.model.apiserver.strictness import causes_of_sent
-from wavetank.model.apiserver.terms import IN_WORLDS, Terms
+from wavetank.model.apiserver.strict_validation import causes_of_sent
 from wavetank.model.apiserver.transaction import put_new, respond
 from wavetank.model.etcd.requests import TxnReply, ranges_in
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Moment, Revision
+from wavetank.model.semantic_types import Moment, Revision
 
 
 def create(

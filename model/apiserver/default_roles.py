@@ -17,9 +17,9 @@ import re
 from functools import cache
 from typing import Any
 
-from wavetank.model.api.access import GROUP, ClusterRole, ClusterRoleBinding, Role, RoleBinding
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, names_in_key
-from wavetank.model.api.wire import freeze
+from wavetank.model.api.rbac import GROUP, ClusterRole, ClusterRoleBinding, Role, RoleBinding
 from wavetank.model.frozen_map import FrozenMap
 
 _VERBS = {

@@ -13,18 +13,18 @@ from wavetank.model.api.job_selector import as_read
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.addresses import give_back
 from wavetank.model.apiserver.admission.chain import weighed_deletion
-from wavetank.model.apiserver.asks import Handler
-from wavetank.model.apiserver.change import is_stale, may_be_removed
+from wavetank.model.apiserver.effects import Handler
 from wavetank.model.apiserver.errors import conflict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
 from wavetank.model.apiserver.requests import Delete, Removed, Response
-from wavetank.model.apiserver.terms import IN_WORLDS, Terms
+from wavetank.model.apiserver.service_allocation import give_back
 from wavetank.model.apiserver.transaction import Prepared, put_over, remove
+from wavetank.model.apiserver.updates import is_stale, may_be_removed
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 
 FOREGROUND = "foregroundDeletion"
 ORPHAN = "orphan"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from enum import Enum, auto
 
-from wavetank.model.sorts import Words
+from wavetank.model.semantic_types import Words
 from wavetank.model.values import frozen
 
 

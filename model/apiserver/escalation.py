@@ -10,12 +10,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import product
 
-from wavetank.model.api.access import GROUP, ClusterRole, Role, User
-from wavetank.model.api.carried import items_of
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.json_text import json_text
-from wavetank.model.api.wire import Rest
-from wavetank.model.apiserver.admission.about import About
-from wavetank.model.apiserver.asks import Part
+from wavetank.model.api.rbac import GROUP, ClusterRole, Role, User
+from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.apiserver.admission.attributes import About
+from wavetank.model.apiserver.effects import Part
 from wavetank.model.apiserver.rbac import Access, Policy, allows, cached_policy, role_ref
 from wavetank.model.apiserver.requests import Told
 

@@ -7,24 +7,24 @@ between the two, a disruption is consumed but the pod is not deleted.
 
 from __future__ import annotations
 
+from wavetank.model.api.json_mapping import Json, freeze
 from wavetank.model.api.kinds import store_key, store_prefix
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import Json, freeze
-from wavetank.model.apiserver.asks import Handler, Part, read, read_all
-from wavetank.model.apiserver.change import with_pod_condition
 from wavetank.model.apiserver.deletion import delete, precondition_failed
+from wavetank.model.apiserver.effects import Handler, Part, read, read_all
 from wavetank.model.apiserver.errors import conflict, forbidden, not_found, too_many_requests
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
 from wavetank.model.apiserver.requests import Delete, Evict, Response
-from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.apiserver.transaction import Prepared, put_over
+from wavetank.model.apiserver.updates import with_pod_condition
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 
 MAX_DISRUPTED_PODS = 2000
 

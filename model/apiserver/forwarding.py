@@ -11,21 +11,21 @@ from typing import Any
 from attrs import field
 
 from wavetank.model.api.codec import Undecodable
+from wavetank.model.api.json_mapping import freeze, thaw
 from wavetank.model.api.json_text import json_value
-from wavetank.model.api.objects import as_stored, decode_object
-from wavetank.model.api.wire import freeze, thaw
+from wavetank.model.api.object_codec import as_stored, decode_object
 from wavetank.model.apiserver import requests as typed
 from wavetank.model.apiserver.admission.config import GOVERNED, POD_SECURITY, Admission
-from wavetank.model.apiserver.asks import Ask
+from wavetank.model.apiserver.effects import Ask
 from wavetank.model.apiserver.http import HttpRequest, serve
 from wavetank.model.apiserver.release import CURRENT
 from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.apiserver.routes import Route, route_of, served_rows, take_apart
-from wavetank.model.apiserver.spelling import as_kept
+from wavetank.model.apiserver.wire_format import as_kept
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 ADMISSION = evolve(GOVERNED, plugins=(*GOVERNED.plugins, POD_SECURITY))

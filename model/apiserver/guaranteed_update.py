@@ -13,10 +13,10 @@ from collections.abc import Callable
 from typing import TypeAlias
 
 from wavetank.model.api.kinds import store_key
-from wavetank.model.apiserver.asks import FromCache, Handler, Part, read
+from wavetank.model.apiserver.effects import FromCache, Handler, Part, read
 from wavetank.model.apiserver.errors import not_found
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
 from wavetank.model.apiserver.requests import Removed, Response
-from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.apiserver.transaction import Prepared, respond
 from wavetank.model.etcd.requests import KeyValue, TxnReply, ranges_in
 

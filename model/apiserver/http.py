@@ -13,18 +13,19 @@ import re
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from wavetank.model.api.access import User
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.kinds import defined_kinds
-from wavetank.model.api.rows import Kind
+from wavetank.model.api.rbac import User
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.applying import apply_object
-from wavetank.model.apiserver.asks import Ask, FromCache, Part
-from wavetank.model.apiserver.converting import unconverted, with_conversion
+from wavetank.model.apiserver.apply_handler import apply_object
+from wavetank.model.apiserver.body_decoding import Unreadable
+from wavetank.model.apiserver.conversion_webhooks import unconverted, with_conversion
+from wavetank.model.apiserver.effects import Ask, FromCache, Part
 from wavetank.model.apiserver.options import Refused, check_write_options, flag_in, query_of
 from wavetank.model.apiserver.patch import APPLY_PATCH, patch_types
-from wavetank.model.apiserver.pod_parts import PARTS
-from wavetank.model.apiserver.reading import Unreadable
+from wavetank.model.apiserver.patch_errors import Unpatchable, unsupported_media_type
+from wavetank.model.apiserver.pod_subresources import PARTS
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.rendering import HttpResponse as HttpResponse
 from wavetank.model.apiserver.rendering import failure, refusal
@@ -37,7 +38,6 @@ from wavetank.model.apiserver.subresources import (
     path_of_binding,
     write_scale,
 )
-from wavetank.model.apiserver.unpatchable import Unpatchable, unsupported_media_type
 from wavetank.model.apiserver.verbs import (
     Call,
     create_object,
@@ -51,7 +51,7 @@ from wavetank.model.apiserver.verbs import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 ON_BY_DEFAULT = Admission()

@@ -14,7 +14,7 @@ from typing import Any, TypeAlias
 from wavetank.model.api.causes import words
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.json_text import json_text
-from wavetank.model.apiserver.unpatchable import inapplicable, malformed, too_large
+from wavetank.model.apiserver.patch_errors import inapplicable, malformed, too_large
 
 OPERATIONS_LIMIT = 10_000
 """Maximum number of operations in a patch."""

@@ -12,9 +12,9 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.json_text import json_object, json_text
-from wavetank.model.api.schema.shapes import Schema, shape_of
-from wavetank.model.apiserver.by_shape import compare, fields_of
+from wavetank.model.api.schema.merge_schema import Schema, shape_of
 from wavetank.model.apiserver.field_paths import NO_FIELDS, Fields
+from wavetank.model.apiserver.structured_merge import compare, fields_of
 
 KUBECTL = "kubectl"
 ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"

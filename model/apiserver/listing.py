@@ -12,9 +12,9 @@ from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.causes import Cause
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import kind_named, store_key, store_prefix
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.asks import AllFromCache, Handler, Part
+from wavetank.model.apiserver.effects import AllFromCache, Handler, Part
 from wavetank.model.apiserver.options import EXACT, NOT_OLDER, ListOptions, token_of
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.rendering import HttpResponse, failure, object_json
@@ -23,7 +23,7 @@ from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache
 from wavetank.model.etcd.requests import KeyValue, Range, RangeReply, Refused, prefixed
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
 TOO_NEW = "Too large resource version: {wanted}, current: {now}"

@@ -13,10 +13,10 @@ from functools import cache
 from typing import Any, TypeAlias
 
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.schema.shapes import Schema, shape_of
-from wavetank.model.api.schema.unset import unset
-from wavetank.model.apiserver.by_shape import Comparison, compare
+from wavetank.model.api.schema.always_serialized import unset
+from wavetank.model.api.schema.merge_schema import Schema, shape_of
 from wavetank.model.apiserver.field_paths import Fields, fields_in, is_tree, tree_of
+from wavetank.model.apiserver.structured_merge import Comparison, compare
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 

@@ -9,21 +9,21 @@ from __future__ import annotations
 
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.admission.chain import weighed_deletion
-from wavetank.model.apiserver.asks import Handler
-from wavetank.model.apiserver.change import replaced
 from wavetank.model.apiserver.deletion import (
     deleted,
     finalizers_left,
     precondition_failed,
 )
+from wavetank.model.apiserver.effects import Handler
 from wavetank.model.apiserver.errors import conflict, forbidden
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.handler_options import Terms
 from wavetank.model.apiserver.requests import Delete, Finalize, Response
-from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared, put_over
+from wavetank.model.apiserver.updates import replaced
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 
 IMMORTAL = ("default", "kube-system", "kube-public")
 

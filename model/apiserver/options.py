@@ -1,7 +1,7 @@
 """Parsing and validation of list, write and delete options.
 
 Models ``ListOptions``, ``CreateOptions`` and related types (apimachinery/pkg/apis/meta/v1) and
-their validation. A bad option raises :class:`~wavetank.model.apiserver.reading.Unreadable` or
+their validation. A bad option raises :class:`~wavetank.model.apiserver.body_decoding.Unreadable` or
 :class:`Refused`, which the server turns into an error response.
 """
 
@@ -20,17 +20,17 @@ from wavetank.model.api.causes import (
     TOO_LONG,
     Cause,
 )
-from wavetank.model.apiserver.reading import Unreadable
-from wavetank.model.apiserver.rendering import failure
-from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.selecting import (
+from wavetank.model.apiserver.body_decoding import Unreadable
+from wavetank.model.apiserver.query_selectors import (
     EVERYTHING,
     BadSelector,
     Selecting,
     parse_fields,
     parse_labels,
 )
-from wavetank.model.sorts import Uid
+from wavetank.model.apiserver.rendering import failure
+from wavetank.model.apiserver.routes import Route
+from wavetank.model.semantic_types import Uid
 from wavetank.model.values import frozen
 
 EXACT, NOT_OLDER = "Exact", "NotOlderThan"

@@ -12,8 +12,8 @@ from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.apiserver.json_patch import check_depth, copied, json_patch
+from wavetank.model.apiserver.patch_errors import Unpatchable, malformed, unsupported_media_type
 from wavetank.model.apiserver.strategic_merge_patch import strategic_merge_patch
-from wavetank.model.apiserver.unpatchable import Unpatchable, malformed, unsupported_media_type
 
 JSON_PATCH = "application/json-patch+json"
 MERGE_PATCH = "application/merge-patch+json"

@@ -10,7 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from wavetank.model.api.access import (
+from wavetank.model.api.codec import Undecodable, decode
+from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.rbac import (
     MASTERS,
     AnyRole,
     Binding,
@@ -21,13 +24,10 @@ from wavetank.model.api.access import (
     User,
     account_user_name,
 )
-from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.api.wire import Rest, thaw
-from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.apiserver.default_roles import default_objects
+from wavetank.model.apiserver.effects import Part, SomeFromCache
 
 RBAC_KINDS = (ClusterRoleBinding.kind, RoleBinding.kind, ClusterRole.kind, Role.kind)
 

@@ -11,20 +11,20 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from wavetank.model.api.carried import text_of, within
 from wavetank.model.api.codec import Undecodable
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.json_text import json_object
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import defined_kinds, store_key_of
-from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.api.structural.schema import schema_of
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.admission.behaviour import behaviour_in
-from wavetank.model.apiserver.admission.recorded import CONVERT, Callout, Recorded, call_out
-from wavetank.model.apiserver.asks import Part
-from wavetank.model.apiserver.custom import as_defined, stored_version
-from wavetank.model.apiserver.reading import Unreadable
+from wavetank.model.api.untyped_fields import text_of, within
+from wavetank.model.apiserver.admission.recorded_replies import CONVERT, Callout, Recorded, call_out
+from wavetank.model.apiserver.admission.simulated_webhooks import behaviour_in
+from wavetank.model.apiserver.body_decoding import Unreadable
+from wavetank.model.apiserver.custom_resources import as_defined, stored_version
+from wavetank.model.apiserver.effects import Part
 from wavetank.model.apiserver.watch_cache import Cached, WatchCache
 from wavetank.model.etcd.requests import Put, RangeReply, Txn, TxnReply
 from wavetank.model.evolve import evolve

@@ -14,24 +14,24 @@ from typing import Any
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.conversion import told_in
 from wavetank.model.api.coordination import Lease
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.job_selector import as_read
+from wavetank.model.api.json_mapping import NOTHING, Json, freeze
 from wavetank.model.api.node import Node
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
-from wavetank.model.api.structural.reading import as_told
+from wavetank.model.api.structural.prune_and_default import as_told
 from wavetank.model.api.structural.schema import Schema
-from wavetank.model.api.wire import NOTHING, Json, freeze
 from wavetank.model.apiserver.ip_families import with_families_on_read
-from wavetank.model.apiserver.kubelets_part import complete
+from wavetank.model.apiserver.kubelet_fields import complete
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.requests import Response, Told
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.spelling import spell_out
+from wavetank.model.apiserver.wire_format import spell_out
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 from wavetank.model.values import frozen
 
 
@@ -40,7 +40,7 @@ class HttpResponse:
     """An HTTP response.
 
     - ``code``: the status code.
-    - ``body``: frozen JSON, or None; :func:`~wavetank.model.api.wire.thaw` converts it to JSON
+    - ``body``: frozen JSON, or None; :func:`~wavetank.model.api.json_mapping.thaw` converts it to JSON
       data.
     - ``headers``: headers in addition to the standard ones.
     """

@@ -13,12 +13,12 @@ from typing import Any, ClassVar
 from attrs import field
 
 from wavetank.model.api.causes import Cause
+from wavetank.model.api.json_mapping import Json, thaw
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.wire import Json, thaw
 from wavetank.model.apiserver.denial import Denial
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import NodeName, ObjectKey, Revision, Uid, Words
+from wavetank.model.semantic_types import NodeName, ObjectKey, Revision, Uid, Words
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 

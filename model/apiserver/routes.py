@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cache
 
-from wavetank.model.api.rows import ROWS, Kind
+from wavetank.model.api.kind_table import ROWS, Kind
 from wavetank.model.apiserver.release import Release
 from wavetank.model.values import frozen
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.structural.schema import Schema
 from wavetank.model.api.times import format_time

@@ -1,7 +1,7 @@
 """Dispatch of typed requests to the handlers of the API server, the only client of etcd.
 
 A handler is a program that yields operations and receives their results
-(:mod:`wavetank.model.apiserver.asks`), so other events can interleave between any two operations. A
+(:mod:`wavetank.model.apiserver.effects`), so other events can interleave between any two operations. A
 handler has no clock: ``now`` is the server's time in seconds when the request arrived. Transactions
 provide optimistic concurrency: each compares the ``mod_revision`` that was read.
 """
@@ -11,13 +11,13 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.account import ServiceAccount
-from wavetank.model.api.carried import items_of
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import kind_named, store_key
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
 from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.service import Service
+from wavetank.model.api.untyped_fields import items_of
 from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
@@ -31,17 +31,17 @@ from wavetank.model.apiserver.admission.config import (
     Admission,
 )
 from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
-from wavetank.model.apiserver.asks import Ask, Handler, Part, read
-from wavetank.model.apiserver.change import bind, update, update_status
 from wavetank.model.apiserver.creation import create
-from wavetank.model.apiserver.custom import as_defined, row_of_kind
+from wavetank.model.apiserver.custom_resources import as_defined, row_of_kind
 from wavetank.model.apiserver.deletion import delete
+from wavetank.model.apiserver.effects import Ask, Handler, Part, read
 from wavetank.model.apiserver.errors import not_found
 from wavetank.model.apiserver.eviction import evict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
 from wavetank.model.apiserver.listing import list_all
 from wavetank.model.apiserver.namespaces import delete_namespace, finalize_conflict, finalized
-from wavetank.model.apiserver.ranges import RangeAllocation, rewritten
+from wavetank.model.apiserver.range_allocator import RangeAllocation, rewritten
 from wavetank.model.apiserver.release import CURRENT
 from wavetank.model.apiserver.requests import (
     Bind,
@@ -58,11 +58,11 @@ from wavetank.model.apiserver.requests import (
     UpdateStatus,
     target_of,
 )
-from wavetank.model.apiserver.terms import IN_WORLDS, Terms
+from wavetank.model.apiserver.updates import bind, update, update_status
 from wavetank.model.apiserver.watch_cache import WatchCache
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Finished, Waiting, begin, program
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 
 
 @program

@@ -6,17 +6,17 @@ client knows only ``clusterIP``, so ``clusterIPs`` is kept in sync with it.
 
 from __future__ import annotations
 
+from wavetank.model.api.json_mapping import implied_by
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.wire import implied_by
-from wavetank.model.apiserver.addresses import (
+from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, POLICY, saying
+from wavetank.model.apiserver.release import Release
+from wavetank.model.apiserver.service_allocation import (
     has_address,
     has_node_ports,
     is_health_checked,
     node_port,
     wants_node_ports,
 )
-from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, POLICY, saying
-from wavetank.model.apiserver.release import Release
 from wavetank.model.evolve import evolve
 
 _CHECK = "healthCheckNodePort"

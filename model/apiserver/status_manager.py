@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.custom import merged_by
+from wavetank.model.apiserver.custom_resources import merged_by
+from wavetank.model.apiserver.handler_options import Terms
 from wavetank.model.apiserver.managed_fields import APPLY, track_update
 from wavetank.model.apiserver.rendering import object_data
-from wavetank.model.apiserver.terms import Terms
 from wavetank.model.evolve import evolve
 
 

@@ -20,10 +20,10 @@ from collections.abc import Hashable
 from typing import Any, TypeAlias
 
 from wavetank.model.api.causes import words
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.schema.openapi import Field, struct
-from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.json_patch import copied
-from wavetank.model.apiserver.unpatchable import malformed, unexpected
+from wavetank.model.apiserver.patch_errors import malformed, unexpected
 
 Json: TypeAlias = Any
 Object: TypeAlias = "dict[str, Json]"

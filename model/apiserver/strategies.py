@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.times import format_time
+from wavetank.model.api.untyped_fields import items_of, text_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 

@@ -11,25 +11,24 @@ from collections.abc import Mapping
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.admission.chain import weighed_post
 from wavetank.model.apiserver.admission.lifecycle import namespace_refuses
 from wavetank.model.apiserver.apply import Conflicts, apply
-from wavetank.model.apiserver.asks import Part, read
-from wavetank.model.apiserver.change import bound, why_not_expected
+from wavetank.model.apiserver.body_decoding import Unreadable, parse
+from wavetank.model.apiserver.effects import Part, read
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.eviction import SEVERAL, evict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.http_update import Wanted, rewrite
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.options import delete_options, flag_in
 from wavetank.model.apiserver.patch import APPLY_PATCH, patched, patched_to_nonsense
-from wavetank.model.apiserver.reading import Unreadable, parse
 from wavetank.model.apiserver.rendering import HttpResponse, failure, refusal, success
 from wavetank.model.apiserver.requests import Bind, Delete, Evict, Response, Told
-from wavetank.model.apiserver.rewriting import Wanted, rewrite
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.scaling import (
     SPEC,
@@ -40,6 +39,7 @@ from wavetank.model.apiserver.scaling import (
     with_replicas,
 )
 from wavetank.model.apiserver.transaction import Prepared
+from wavetank.model.apiserver.updates import bound, why_not_expected
 from wavetank.model.apiserver.verbs import (
     OTHER_NAMESPACE,
     Call,

@@ -10,8 +10,8 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.kinds import store_key_of
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
 from wavetank.model.apiserver.requests import Removed, Response
-from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.etcd.requests import (
     Compare,
     DeleteRange,
@@ -22,7 +22,7 @@ from wavetank.model.etcd.requests import (
     TxnReply,
 )
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Count
+from wavetank.model.semantic_types import Count
 from wavetank.model.values import frozen
 
 

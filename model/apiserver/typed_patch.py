@@ -16,15 +16,18 @@ from typing import Any
 import attrs
 
 from wavetank.model.api.codec import without_stale_spellings
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import kind_named
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.apply import Conflicts, apply
-from wavetank.model.apiserver.asks import Handler
+from wavetank.model.apiserver.body_decoding import Unreadable, read_object
 from wavetank.model.apiserver.creation import create
-from wavetank.model.apiserver.custom import merged_by, struct_of_row
+from wavetank.model.apiserver.custom_resources import merged_by, struct_of_row
+from wavetank.model.apiserver.effects import Handler
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
+from wavetank.model.apiserver.http_update import Wanted, rewrite
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.options import Refused
 from wavetank.model.apiserver.patch import (
@@ -34,20 +37,17 @@ from wavetank.model.apiserver.patch import (
     patched,
     patched_to_nonsense,
 )
-from wavetank.model.apiserver.reading import Unreadable, read_object
+from wavetank.model.apiserver.patch_errors import Unpatchable
 from wavetank.model.apiserver.requests import Create, Patch, Response
-from wavetank.model.apiserver.rewriting import Wanted, rewrite
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.scaling import scale_data, with_replicas
 from wavetank.model.apiserver.subresources import body_of, part
-from wavetank.model.apiserver.terms import IN_WORLDS, Terms
-from wavetank.model.apiserver.unpatchable import Unpatchable
 from wavetank.model.apiserver.verbs import as_addressed, said_version, to_store
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import Same
-from wavetank.model.sorts import Moment
+from wavetank.model.identity_cache import Same
+from wavetank.model.semantic_types import Moment
 
 _MEDIA_TYPES = {"merge": MERGE_PATCH, "strategic": STRATEGIC_MERGE_PATCH, "json": JSON_PATCH}
 _SCALE = "autoscaling/v1/Scale"

@@ -8,23 +8,26 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.access import User
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.job_selector import as_read
+from wavetank.model.api.json_mapping import Json, freeze, thaw
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.objects import as_stored
+from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.rbac import User
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import Json, freeze, thaw
-from wavetank.model.apiserver.admission.about import CREATE, UPDATE, About
+from wavetank.model.apiserver.admission.attributes import CREATE, UPDATE, About
 from wavetank.model.apiserver.admission.chain import admission_warnings
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.asks import AllFromCache, FromCache, Part, read
+from wavetank.model.apiserver.body_decoding import Unreadable, parse, read_object
+from wavetank.model.apiserver.crd_lifecycle import delete_definition
 from wavetank.model.apiserver.creation import create
-from wavetank.model.apiserver.custom import merged_by, not_looked_at, struct_of_row
-from wavetank.model.apiserver.definitions import delete_definition
+from wavetank.model.apiserver.custom_resources import merged_by, not_looked_at, struct_of_row
 from wavetank.model.apiserver.deletion import VERSION_IS_LOST, delete
+from wavetank.model.apiserver.effects import AllFromCache, FromCache, Part, read
+from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.http_update import Make, Wanted, rewrite
 from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, POLICY
 from wavetank.model.apiserver.listing import list_data, listed, too_new
 from wavetank.model.apiserver.managed_fields import track_update
@@ -37,7 +40,6 @@ from wavetank.model.apiserver.options import (
     version_of,
 )
 from wavetank.model.apiserver.patch import patched, patched_to_nonsense
-from wavetank.model.apiserver.reading import Unreadable, parse, read_object
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.rendering import (
     HttpResponse,
@@ -49,16 +51,14 @@ from wavetank.model.apiserver.rendering import (
     success,
 )
 from wavetank.model.apiserver.requests import Create, Delete, Removed, Response
-from wavetank.model.apiserver.rewriting import Make, Wanted, rewrite
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.strategies import TEMPLATE_GENERATION
-from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.warnings import warnings_on_create, warnings_on_update
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.names import not_a_label
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.name_formats import not_a_label
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 
 _TEMPLATES = {
     "Pod": (),

@@ -26,7 +26,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ObjectKey, Revision
+from wavetank.model.semantic_types import ObjectKey, Revision
 from wavetank.model.values import frozen
 
 

@@ -10,12 +10,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.custom import CustomResourceDefinition
-from wavetank.model.api.wire import Json, freeze
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import Json, freeze
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.admission.recorded import Recorded
-from wavetank.model.apiserver.asks import FromCache, Part
-from wavetank.model.apiserver.converting import why_unconverted
+from wavetank.model.apiserver.admission.recorded_replies import Recorded
+from wavetank.model.apiserver.body_decoding import Unreadable
+from wavetank.model.apiserver.conversion_webhooks import why_unconverted
+from wavetank.model.apiserver.effects import FromCache, Part
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, find_route
 from wavetank.model.apiserver.listing import too_new
 from wavetank.model.apiserver.options import (
@@ -26,14 +27,13 @@ from wavetank.model.apiserver.options import (
     version_of,
     wants_initial_events,
 )
-from wavetank.model.apiserver.reading import Unreadable
+from wavetank.model.apiserver.query_selectors import Selecting
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.rendering import HttpResponse, failure, object_json
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.selecting import Selecting
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, Change, WatchCache, Window
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"

@@ -2,7 +2,8 @@
 
 from typing import TypeAlias
 
-from wavetank.model.cluster import failures, work
+from wavetank.model.cluster import failures
+from wavetank.model.cluster import process_actions as work
 from wavetank.model.raft.group import crashes
 
 CrashProcess: TypeAlias = failures.Crash

@@ -9,14 +9,14 @@ from wavetank.model.etcd.actions import RULES, chores
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client_actions import GiveUp, oldest_call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, react, start_etcd
-from wavetank.model.etcd.hosting import newest_configuration
-from wavetank.model.etcd.stories import STORIES
+from wavetank.model.etcd.compound_actions import STORIES
+from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.interface import Action, Component, Model, Row, Schedule, Transition
-from wavetank.model.raft.group.chores import COMPACT
-from wavetank.model.raft.group.form import form_of
+from wavetank.model.raft.group.canonical_form import form_of
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import CONSENSUS_RULES
+from wavetank.model.raft.group.storage_actions import COMPACT
 from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT, REPORT_UNREACHABLE
 from wavetank.model.raft.log import Entry

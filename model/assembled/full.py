@@ -23,19 +23,19 @@ from wavetank.model.assembled.full_state import (
 from wavetank.model.assembled.kube import STOCK, cast_of
 from wavetank.model.assembled.raft import calm_raft
 from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.canonical_form import go_on_alike
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.form import go_on_alike
-from wavetank.model.cluster.over_etcd import WATCH, connect, hang_up, time_out
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.programs import OfProgram, Programs, name_of, request_of
 from wavetank.model.cluster.recovery import calm_round
+from wavetank.model.cluster.replicated_etcd import WATCH, connect, hang_up, time_out
 from wavetank.model.cluster.rules import plane_rules
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.symmetry import SYMMETRIES
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.etcd.actions import SERVER_RULES, chores
 from wavetank.model.etcd.cluster import EtcdState
-from wavetank.model.etcd.hosting import newest_configuration
-from wavetank.model.etcd.quiet import REPLICATE, REPLICATE_AROUND, Replicate, is_quiet
+from wavetank.model.etcd.quiescence import REPLICATE, REPLICATE_AROUND, Replicate, is_quiet
+from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.snapshot_actions import HEAL_LATE
 from wavetank.model.etcd.watch_actions import FILL_RULE, PROGRESS_RULE
 from wavetank.model.interface import (
@@ -49,13 +49,13 @@ from wavetank.model.interface import (
     Transition,
 )
 from wavetank.model.raft.group import rules as raft
-from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.clocks import TIME_OUT
 from wavetank.model.raft.group.crashes import CRASH
 from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.storage_actions import COMPACT
 from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT
-from wavetank.model.sorts import MemberId, Moment, ProcessName
+from wavetank.model.semantic_types import MemberId, Moment, ProcessName
 from wavetank.model.values import frozen
 
 Moved = Transition[FullState]

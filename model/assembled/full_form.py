@@ -10,16 +10,16 @@ from typing import Any
 
 from wavetank.model.assembled.full_state import FullWorld
 from wavetank.model.canonical import Form, canonical, counted_from
-from wavetank.model.cluster import form as of_plane
+from wavetank.model.cluster import canonical_form as of_plane
 from wavetank.model.cluster.cluster import Sent
 from wavetank.model.etcd.backend import Backend
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.server import Server
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group import form as of_group
+from wavetank.model.raft.group import canonical_form as of_group
 from wavetank.model.raft.group.member import Member
-from wavetank.model.sorts import Index, Revision
+from wavetank.model.semantic_types import Index, Revision
 from wavetank.model.values import frozen
 
 

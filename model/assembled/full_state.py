@@ -1,7 +1,7 @@
 """Configuration, state and initial state of the ``full`` model.
 
 The control plane and etcd code is that of the ``kube`` and ``etcd`` models, and
-``cluster/over_etcd.py`` connects the two.
+``cluster/replicated_etcd.py`` connects the two.
 """
 
 from __future__ import annotations
@@ -11,18 +11,18 @@ from typing import Any
 from wavetank.model.api.kind_names import AnyKind
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.over_etcd import WATCH, connect_all, etcd_moved, etcd_of
-from wavetank.model.cluster.start import start_plane
+from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.initial_state import start_plane
+from wavetank.model.cluster.replicated_etcd import WATCH, connect_all, etcd_moved, etcd_of
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, react, start_etcd
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
 from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig, RaftGroup
-from wavetank.model.sorts import MemberId, Moment
+from wavetank.model.semantic_types import MemberId, Moment
 from wavetank.model.values import frozen
 
 Moved = Transition["FullWorld"]

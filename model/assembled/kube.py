@@ -13,29 +13,28 @@ from collections.abc import Iterable
 from wavetank.model.assembled.fair_round import fair_round
 from wavetank.model.canonical import OutlinedForm
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.cast import NOTHING_ELSE, Cast, OnNodes, brought_by
+from wavetank.model.cluster.canonical_form import form_of, go_on_alike, outline_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.form import form_of, go_on_alike, outline_of
+from wavetank.model.cluster.controller_registry import NOTHING_ELSE, Cast, OnNodes, brought_by
+from wavetank.model.cluster.initial_state import start_plane
 from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.cluster.rules import plane_rules
-from wavetank.model.cluster.start import start_plane
 from wavetank.model.cluster.symmetry import SYMMETRIES
 from wavetank.model.controllers.address_repair import ADDRESS_REPAIR
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH
 from wavetank.model.controllers.autoscaling.controller import AUTOSCALER
-from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS
 from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.controllers.csi_sidecars import ATTACHER, PROVISIONER
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
-from wavetank.model.controllers.databases import DATABASES
+from wavetank.model.controllers.database_operator import DATABASES
 from wavetank.model.controllers.deployment import DEPLOYMENT
 from wavetank.model.controllers.descheduler import DESCHEDULER
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.endpoint_mirroring import ENDPOINT_MIRRORING
-from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.controllers.endpoint_slices import ENDPOINTS
 from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUMES
 from wavetank.model.controllers.garbage_collector import (
     CONFIG_COLLECTOR,
@@ -44,24 +43,25 @@ from wavetank.model.controllers.garbage_collector import (
     collector,
 )
 from wavetank.model.controllers.job.controller import JOB
-from wavetank.model.controllers.job.time_to_live import TIME_TO_LIVE
+from wavetank.model.controllers.job.ttl_after_finished import TIME_TO_LIVE
 from wavetank.model.controllers.namespace import NAMESPACES
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
-from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
-from wavetank.model.controllers.reader import READER
+from wavetank.model.controllers.persistent_volume import BINDER
+from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
+from wavetank.model.controllers.read_only_client import READER
 from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.resource_claims import CLAIM_COLLECTOR, RESOURCE_CLAIMS
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.role_aggregation import ROLE_AGGREGATION
 from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
+from wavetank.model.controllers.simple_volume_binder import VOLUMES
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
-from wavetank.model.controllers.volumes import VOLUMES
 from wavetank.model.interface import Component, Model
 from wavetank.model.scheduler.memory import Memory
 from wavetank.model.scheduler.scheduler import NAMES, SCHEDULER, scheduler
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 
 STOCK: tuple[Controller, ...] = (
     DEPLOYMENT,

@@ -10,11 +10,11 @@ from collections.abc import Iterable
 
 from wavetank.model.assembled.kube import STOCK, kube_layer
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.calls import call_rule, has_policies
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.connections import connection_rules
 from wavetank.model.cluster.recovery import calm_round
+from wavetank.model.cluster.service_calls import call_rule, has_policies
 from wavetank.model.cluster.traffic import everybody_asks, traffic_rules
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Component, Model

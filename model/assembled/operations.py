@@ -20,9 +20,9 @@ from wavetank.model.cluster.containers import FinishContainer
 from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action, Component, Model
 from wavetank.model.machines.container import EXIT_CODES, HANGS
-from wavetank.model.same import once
 
 
 def _calm_round(plane: ControlPlane) -> tuple[Action, ...]:

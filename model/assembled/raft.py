@@ -9,7 +9,8 @@ and members crash with unsynced writes.
 from __future__ import annotations
 
 from wavetank.model.interface import Action, Component, Model
-from wavetank.model.raft.group.form import form_of
+from wavetank.model.raft.group.canonical_form import form_of
+from wavetank.model.raft.group.compound_actions import STORIES
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup, start_group
 from wavetank.model.raft.group.rules import (
     RULES,
@@ -22,7 +23,6 @@ from wavetank.model.raft.group.rules import (
     Sync,
     Tick,
 )
-from wavetank.model.raft.group.stories import STORIES
 from wavetank.model.raft.group.symmetry import of_members
 
 WRITES_A_ROUND = 4

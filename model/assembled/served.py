@@ -11,18 +11,18 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.complete import complete_admission
+from wavetank.model.apiserver.complete_cluster import complete_admission
 from wavetank.model.apiserver.http import ON_BY_DEFAULT
 from wavetank.model.assembled.kube import STOCK, kube_layer
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.clients import OUTSIDE, client_rules
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import operator_rules
-from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS
 from wavetank.model.controllers.deployment import DEPLOYMENT_IN_FULL
 from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL, OTHER_COLLECTORS
-from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
+from wavetank.model.controllers.persistent_volume import BINDER
+from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.replica_set import REPLICA_SET_IN_FULL, REPLICATION
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS

@@ -10,24 +10,24 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from wavetank.model.api.access import ClusterRole
 from wavetank.model.api.account import ServiceAccount
-from wavetank.model.api.carried import completed
-from wavetank.model.api.claims import DEFAULT_CLASS
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
-from wavetank.model.api.objects import as_stored, decode_object, encode_object
+from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.rbac import ClusterRole
 from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.api.storage import StorageClass
-from wavetank.model.api.wire import freeze
+from wavetank.model.api.untyped_fields import completed
+from wavetank.model.api.volume_binding import DEFAULT_CLASS
 from wavetank.model.apiserver.admission.pod_volumes import with_ephemeral_claims
 from wavetank.model.apiserver.admission.priority import SYSTEM_PRIORITIES
-from wavetank.model.apiserver.complete import gates_turned_off
-from wavetank.model.apiserver.ranges import address_at
-from wavetank.model.apiserver.reading import without_gated_fields
+from wavetank.model.apiserver.body_decoding import without_gated_fields
+from wavetank.model.apiserver.complete_cluster import gates_turned_off
+from wavetank.model.apiserver.range_allocator import address_at
 from wavetank.model.assembled.kube import ONLY_FOR_CLIENTS as ONLY_FOR_CLIENTS
 from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.cluster.config import KubeConfig

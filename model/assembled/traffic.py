@@ -12,16 +12,16 @@ from collections.abc import Iterable
 from wavetank.model.assembled.kube import kube_layer
 from wavetank.model.assembled.served import SERVED_STOCK
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.calls import call_rule
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.recovery import happenings
+from wavetank.model.cluster.service_calls import call_rule
 from wavetank.model.cluster.traffic import Ask, asked_for, traffic_rules
-from wavetank.model.cluster.work import CatchUp
-from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.controllers.endpoint_slices import ENDPOINTS
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action, Component, Model
-from wavetank.model.same import once
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy

@@ -22,7 +22,7 @@ from wavetank.model.apiserver.requests import (
     target_of,
 )
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 
 Versions = FrozenMap[str, Revision]
 """The last resourceVersion written, by kind."""

@@ -26,13 +26,13 @@ from typing import Any, TypeAlias
 
 from attrs import Factory, field
 
-from wavetank.model.api.custom import CustomKind
+from wavetank.model.api.custom_resources import CustomKind
 from wavetank.model.api.kinds import owners_kind
 from wavetank.model.api.meta import KubeObject, controller_of
-from wavetank.model.client.asks import Reconciling
+from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
-from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
+from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
 

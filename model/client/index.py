@@ -17,7 +17,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ObjectKey
+from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.values import frozen
 
 Index = FrozenMap[str, tuple[str, ...]]

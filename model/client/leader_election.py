@@ -12,8 +12,8 @@ from typing import Any
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Create, Get, Response, Update
-from wavetank.model.client.asks import Ask, Elapsed, Look, Reconciled, Reconciling, Stand
-from wavetank.model.client.candidacy import (
+from wavetank.model.client.effects import Ask, Elapsed, Look, Reconciled, Reconciling, Stand
+from wavetank.model.client.election_state import (
     LEADER_LEASES,
     NOBODY,
     RETRY_PERIOD,

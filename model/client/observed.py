@@ -11,7 +11,7 @@ from wavetank.model.apiserver.requests import Request, Response, describe
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.interface import Observation
-from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
+from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
 

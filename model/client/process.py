@@ -21,7 +21,14 @@ from wavetank.model.apiserver.requests import (
     Update,
     UpdateStatus,
 )
-from wavetank.model.client.asks import (
+from wavetank.model.client.consistency import (
+    NOTHING_WRITTEN,
+    Written,
+    not_shown,
+    with_answer,
+)
+from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import (
     Elapsed,
     Enqueue,
     Look,
@@ -35,14 +42,7 @@ from wavetank.model.client.asks import (
     is_value,
     try_again,
 )
-from wavetank.model.client.candidacy import ELECTION, Candidacy
-from wavetank.model.client.consistency import (
-    NOTHING_WRITTEN,
-    Written,
-    not_shown,
-    with_answer,
-)
-from wavetank.model.client.controller import Controller
+from wavetank.model.client.election_state import ELECTION, Candidacy
 from wavetank.model.client.observed import Answered, Asked, OfElection, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -60,7 +60,7 @@ from wavetank.model.program import (
     place_of_start,
     resume,
 )
-from wavetank.model.sorts import Moment, ProcessName, Revision
+from wavetank.model.semantic_types import Moment, ProcessName, Revision
 from wavetank.model.values import frozen
 
 ASKED_MOST = 10_000

@@ -11,16 +11,16 @@ from typing import Any, TypeVar, overload
 
 from attrs import field
 
-from wavetank.model.api.custom import CustomKind, CustomResource
+from wavetank.model.api.custom_resources import CustomKind, CustomResource
 from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name, suggest_kind
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.queries import Queries, qualified_key
-from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.client.flags import FLAGS
 from wavetank.model.client.index import Cache
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 Obj = TypeVar("Obj")

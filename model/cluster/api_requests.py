@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.model.api.carried import within
+from wavetank.model.api.json_mapping import Json, freeze, thaw
 from wavetank.model.api.json_text import json_text
-from wavetank.model.api.wire import Json, freeze, thaw
+from wavetank.model.api.untyped_fields import within
 from wavetank.model.apiserver.admission.config import (
     DEFAULT,
     EPHEMERAL_CLAIMS,
@@ -19,7 +19,7 @@ from wavetank.model.apiserver.admission.config import (
     Admission,
 )
 from wavetank.model.apiserver.api_server import follow
-from wavetank.model.apiserver.atomic import Handled, to_the_end
+from wavetank.model.apiserver.atomic_runner import Handled, to_the_end
 from wavetank.model.apiserver.release import CURRENT
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.commit import moved_on

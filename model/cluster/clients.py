@@ -18,31 +18,31 @@ from urllib.parse import quote
 
 from attrs import field
 
-from wavetank.model.api.access import User
+from wavetank.model.api.rbac import User
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.admission.recorded import Recorded, WebhookReply
-from wavetank.model.apiserver.asks import Part
-from wavetank.model.apiserver.atomic import Handled, to_the_end
+from wavetank.model.apiserver.admission.recorded_replies import Recorded, WebhookReply
+from wavetank.model.apiserver.atomic_runner import Handled, to_the_end
+from wavetank.model.apiserver.effects import Part
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, is_watch, serve, unauthorized
 from wavetank.model.apiserver.release import RELEASES, Release
 from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.watch_cache import WatchCache
 from wavetank.model.apiserver.watching import Watch, WatchEvent, bookmark, next_events, open_watch
-from wavetank.model.client.asks import Look, Reconciled, Reconciling, Tell
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Look, Reconciled, Reconciling, Tell
 from wavetank.model.client.process import Running
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.commit import moved_on
-from wavetank.model.cluster.handling import GONE
 from wavetank.model.cluster.processes import with_process
+from wavetank.model.cluster.request_handling import GONE
 from wavetank.model.cluster.webhook_trials import tried
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import Program, begin, program
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]
@@ -309,7 +309,7 @@ def _asking(request: HttpRequest, fault: str) -> Program[HttpRequest, Any, Recon
 
 def _sent(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
     """Start a request against a replicated etcd, leaving the client waiting for the response."""
-    from wavetank.model.cluster.over_etcd import ask_etcd
+    from wavetank.model.cluster.replicated_etcd import ask_etcd
 
     process, request = plane.processes[CLIENTS], action.request
     number = next(n for n in count() if n not in process.running)

@@ -10,14 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import Cast
 from wavetank.model.cluster.leadership import end_late_leaders, next_tries
 from wavetank.model.cluster.processes import wake
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.machines.life import next_end
+from wavetank.model.machines.container_timeline import next_end
 from wavetank.model.values import frozen
 
 PASSING = (10, 60, 310)

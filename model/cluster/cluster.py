@@ -3,7 +3,7 @@
 This module has only types and queries. A process (a controller, the scheduler, a kubelet, kubectl)
 knows only what its informers have received. Each informer has its own stream and can lag behind its
 process's API server, which in turn can lag behind etcd. Controller functions are not part of the
-state: :class:`wavetank.model.cluster.cast.Cast` looks them up by process name.
+state: :class:`wavetank.model.cluster.controller_registry.Cast` looks them up by process name.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import field
 
 from wavetank.model.api.coordination import Lease
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind_names import (
     BUILT_IN_NAMES,
     AnyKind,
@@ -30,12 +30,12 @@ from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries, choices
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.api_server import ApiServer
-from wavetank.model.apiserver.ranges import RangeAllocation
+from wavetank.model.apiserver.range_allocator import RangeAllocation
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.apiserver.transaction import Mint
 from wavetank.model.apiserver.watch_cache import Change, WatchCache
-from wavetank.model.client.candidacy import LEADER_LEASES
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.election_state import LEADER_LEASES
 from wavetank.model.client.index import Cache
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
@@ -45,11 +45,11 @@ from wavetank.model.etcd.requests import KeyValue, prefixed
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import once
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.listening import is_serving
 from wavetank.model.machines.machine import Machine
-from wavetank.model.same import once
-from wavetank.model.sorts import Count, Moment, NodeName, ObjectKey, ProcessName, Revision
+from wavetank.model.semantic_types import Count, Moment, NodeName, ObjectKey, ProcessName, Revision
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:

@@ -154,7 +154,7 @@ class KubeConfig:
       ``ConfigMap default/web``.
     - ``static_pods``: pods defined by files on the nodes, each with its ``node_name``.
     - ``running``: replaces ``objects`` with those of a running cluster that is imported as it is,
-      with statuses and with UIDs numbered from ``uid-0001`` (``cluster/taken_over.py``); or None.
+      with statuses and with UIDs numbered from ``uid-0001`` (``cluster/cluster_import.py``); or None.
     - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
       ``roll_out``, ``drain``); None for all.
     - ``timely_heartbeats``: a node becomes NotReady only through a fault (``heartbeats.py``).

@@ -19,8 +19,8 @@ from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
+from wavetank.model.semantic_types import NodeName
 from wavetank.model.services.outcome import ANSWERED, LOST, Continued, Outcome, Requested, who
-from wavetank.model.sorts import NodeName
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]

@@ -14,18 +14,18 @@ from typing import Any
 from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.client.process import enqueue
-from wavetank.model.cluster.cast import KUBELET, component_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import KUBELET, component_of
 from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.container import ContainerRun, ended, stage_of
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
-from wavetank.model.same import once
-from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
+from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]

@@ -10,19 +10,19 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any
 
+from wavetank.model.api.json_mapping import Json, freeze
 from wavetank.model.api.kinds import kind_named, store_key
 from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.requests import Delete, Evict, Patch
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import Cast
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.cluster.kubectl import send_request
 from wavetank.model.cluster.users import Wish, Wished, wish_rule
 from wavetank.model.domains import OpenDomain
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule
-from wavetank.model.sorts import ObjectKey
+from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.values import frozen
 
 Edit = ObjectPatch | ObjectDeletion

@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import field
 
-from wavetank.model.api.wire import Json
+from wavetank.model.api.json_mapping import Json
 from wavetank.model.apiserver.requests import PATCH_TYPES, patched_fields
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen

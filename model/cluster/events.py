@@ -10,16 +10,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from wavetank.model.api.claims import class_name, class_of
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import Condition, condition, controller_of
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.api.volume_binding import class_name, class_of
 from wavetank.model.apiserver.requests import Bind, Create, Delete
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.controllers.binding import BINDER, NO_VOLUME, WAITS_FOR_CONSUMER
+from wavetank.model.controllers.persistent_volume import BINDER, NO_VOLUME, WAITS_FOR_CONSUMER
 from wavetank.model.interface import Observation
 
 NORMAL, WARNING = "Normal", "Warning"

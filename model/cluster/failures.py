@@ -10,20 +10,20 @@ from collections.abc import Sequence
 from typing import Any
 
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, process_and_stream
-from wavetank.model.cluster.handling import abandon, end_process, send, with_handling
+from wavetank.model.cluster.controller_registry import Cast
 from wavetank.model.cluster.informers import disconnect
+from wavetank.model.cluster.process_actions import ASKING
 from wavetank.model.cluster.processes import hear, wake
 from wavetank.model.cluster.programs import OfProgram, request_of
-from wavetank.model.cluster.work import ASKING
+from wavetank.model.cluster.request_handling import abandon, end_process, send, with_handling
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.kubelet.resize import checkpointed
 from wavetank.model.machines.observed import PodStopped
-from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]

@@ -10,14 +10,14 @@ from __future__ import annotations
 from wavetank.model.apiserver.watch_cache import Cached, Change, kind_and_key
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.index import Cache
-from wavetank.model.client.life import notice
+from wavetank.model.client.lifecycle import notice
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import recent
 from wavetank.model.interface import Transition
-from wavetank.model.same import recent
-from wavetank.model.sorts import ObjectKey, ProcessName
+from wavetank.model.semantic_types import ObjectKey, ProcessName
 
 SHARED_CACHES = 256
 """Number of recent cache updates that are remembered.

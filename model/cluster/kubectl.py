@@ -19,27 +19,20 @@ from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.objects import as_stored
+from wavetank.model.api.object_codec import as_stored
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create, Delete, Evict, Get, Request, Response, Update
-from wavetank.model.client.asks import (
-    Ask,
-    Recall,
-    Reconciled,
-    Reconciling,
-    Remember,
-    try_again,
-)
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Ask, Recall, Reconciled, Reconciling, Remember, try_again
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.static_pods import MIRROR
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import NodeName, Uid
+from wavetank.model.semantic_types import NodeName, Uid
 from wavetank.model.values import frozen
 
 DRAIN_RETRY_SECONDS = 5

@@ -11,25 +11,25 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Any
 
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.json_text import json_object, json_text
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import as_stored, encode_object
+from wavetank.model.api.object_codec import as_stored, encode_object
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.apply import Conflicts, apply
-from wavetank.model.apiserver.custom import merged_by, struct_of_row
+from wavetank.model.apiserver.custom_resources import merged_by, struct_of_row
 from wavetank.model.apiserver.last_applied import ANNOTATION, KUBECTL
 from wavetank.model.apiserver.requests import Create, Get, Patch, Response
 from wavetank.model.apiserver.strategic_merge_patch import DELETE, DIRECTIVE, ORDER, RETAIN
 from wavetank.model.apiserver.typed_patch import changes_nothing
 from wavetank.model.apiserver.verbs import with_managers
-from wavetank.model.client.asks import Reconciled, Reconciling
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import Same
 from wavetank.model.program import program
-from wavetank.model.same import Same
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 
 Data = dict[str, Any]
 

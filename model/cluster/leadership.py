@@ -1,6 +1,6 @@
 """Leader election actions for the replicas of a controller.
 
-Each process records whether it may work (``client/candidacy.py``) and runs the election programs
+Each process records whether it may work (``client/election_state.py``) and runs the election programs
 (``client/leader_election.py``). A leader that fails to renew its lease in time exits at the
 deadline and drops its work in progress, like a real one, which has a separate timer for that
 deadline. A leader that keeps working past the deadline is the fault :class:`MissDeadline`.
@@ -13,17 +13,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.model.client.candidacy import ELECTION, Candidacy
+from wavetank.model.client.election_state import ELECTION, Candidacy
 from wavetank.model.client.leader_election import campaign, release
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.handling import end_process
+from wavetank.model.cluster.controller_registry import Cast
 from wavetank.model.cluster.observed import StoppedLeading
 from wavetank.model.cluster.processes import spawn, start_process, with_process
+from wavetank.model.cluster.request_handling import end_process
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Observation, Rule, Transition
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]

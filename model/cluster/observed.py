@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.interface import Observation
-from wavetank.model.sorts import Moment, NodeName, ObjectKey, ProcessName, Revision, Uid
+from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, ProcessName, Revision, Uid
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client import process as steps
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.life import crashed, due, started
+from wavetank.model.client.lifecycle import crashed, due, started
 from wavetank.model.client.process import Around, Process, Stepped, changed, enqueue
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.informers import disconnect, relist
@@ -20,7 +20,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.machines.life import lived_until
+from wavetank.model.machines.container_timeline import lived_until
 
 Moved = Transition[ControlPlane]
 Seen = tuple[Observation, ...]

@@ -12,7 +12,7 @@ from functools import partial
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.domains import OpenDomain
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 

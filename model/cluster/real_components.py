@@ -10,15 +10,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.client.asks import Reconciled, Reconciling
-from wavetank.model.cluster.cast import Cast
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import Cast
 from wavetank.model.cluster.failures import OfProcess
-from wavetank.model.cluster.handling import end_process
 from wavetank.model.cluster.processes import spawn
+from wavetank.model.cluster.request_handling import end_process
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]

@@ -27,13 +27,13 @@ from wavetank.model.cluster.containers import (
     containers_may_end,
 )
 from wavetank.model.cluster.failures import HealNode
+from wavetank.model.cluster.process_actions import CatchUp, ReceiveAnswer, Relist, Restart
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
-from wavetank.model.cluster.work import CatchUp, ReceiveAnswer, Relist, Restart
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine
-from wavetank.model.same import once
-from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
+from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 
 
 def happenings(plane: ControlPlane) -> tuple[Action, ...]:

@@ -13,14 +13,14 @@ from functools import lru_cache
 
 from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_server
 from wavetank.model.client.process import changed
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.handling import GONE, with_handling
+from wavetank.model.cluster.controller_registry import Cast
 from wavetank.model.cluster.informers import disconnect
+from wavetank.model.cluster.request_handling import GONE, with_handling
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]
@@ -111,7 +111,7 @@ def can_receive(plane: ControlPlane, server: str) -> bool:
         return False
     if plane.etcd is None:
         return plane.is_behind(server)
-    from wavetank.model.cluster.over_etcd import WATCH
+    from wavetank.model.cluster.replicated_etcd import WATCH
 
     is_up = plane.servers[server].cache is not None
     return is_up and plane.etcd.next_response(server, WATCH) is not None
@@ -119,7 +119,7 @@ def can_receive(plane: ControlPlane, server: str) -> bool:
 
 def _receives(plane: ControlPlane, action: ServerReceives) -> Moved:
     if plane.etcd is not None:
-        from wavetank.model.cluster.over_etcd import receive_events
+        from wavetank.model.cluster.replicated_etcd import receive_events
 
         return receive_events(plane, action.server)
     server = plane.servers[action.server]
@@ -143,7 +143,7 @@ def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPl
 
 def _filling(plane: ControlPlane, server: str) -> Action | None:
     """Return the action that fills the API server's etcd watch stream, or None if none applies."""
-    from wavetank.model.cluster.over_etcd import WATCH
+    from wavetank.model.cluster.replicated_etcd import WATCH
     from wavetank.model.etcd.watch_actions import FillStream, cannot_fill
 
     assert plane.etcd is not None
@@ -183,7 +183,7 @@ def _crash(cast: Cast, plane: ControlPlane, action: CrashServer) -> Moved:
     plane = evolve(plane.with_api_server(server), processes=processes)
     if plane.etcd is None:
         return Transition(plane)
-    from wavetank.model.cluster.over_etcd import WATCH, hang_up
+    from wavetank.model.cluster.replicated_etcd import WATCH, hang_up
 
     return hang_up(evolve(plane, etcd=plane.etcd.close_watch(action.server, WATCH)))
 
@@ -191,7 +191,7 @@ def _crash(cast: Cast, plane: ControlPlane, action: CrashServer) -> Moved:
 def _restart(plane: ControlPlane, action: RestartServer) -> Moved:
     server = plane.servers[action.server]
     if plane.etcd is not None:
-        from wavetank.model.cluster.over_etcd import begin_list
+        from wavetank.model.cluster.replicated_etcd import begin_list
 
         if server.listing not in plane.etcd.client(server.name).calls:
             return begin_list(plane, action.server)

@@ -10,17 +10,17 @@ so the fault is never enabled there.
 from __future__ import annotations
 
 from wavetank.model.apiserver.api_server import Handling
-from wavetank.model.apiserver.atomic import Handled, before_next_write
+from wavetank.model.apiserver.atomic_runner import Handled, before_next_write
 from wavetank.model.apiserver.requests import Get, List
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.handling import handler_of, with_handling
+from wavetank.model.cluster.process_actions import Send, why_not_send
 from wavetank.model.cluster.programs import OfProgram, Programs, request_of
-from wavetank.model.cluster.work import Send, why_not_send
+from wavetank.model.cluster.request_handling import handler_of, with_handling
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Rule, Transition
 from wavetank.model.program import Waiting
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 SUSPEND_HANDLER = "suspend handler"

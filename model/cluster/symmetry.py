@@ -18,7 +18,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.renaming import Renaming, Symmetry
 from wavetank.model.scheduler.scheduler import SCHEDULER
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 
 
 def _nodes(start: ControlPlane) -> Iterator[tuple[str, ...]]:

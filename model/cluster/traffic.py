@@ -24,14 +24,23 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import Same
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import AT_NODES, Backend, chosen, destination
 from wavetank.model.machines.listening import is_answered
-from wavetank.model.same import Same
+from wavetank.model.semantic_types import NodeName, ObjectKey
 from wavetank.model.services.cluster_dns import CLUSTER_DNS, Records, looked_up
 from wavetank.model.services.ingress import INGRESS_CONTROLLER, Way, backends_of, way_for, ways_of
+from wavetank.model.services.network_policy import (
+    ANYONE,
+    EXTERNAL_CLIENT,
+    INGRESS_PROXY,
+    Peer,
+    find_denial,
+    peer_of,
+)
 from wavetank.model.services.outcome import (
     ANSWERED,
     LOST,
@@ -41,15 +50,6 @@ from wavetank.model.services.outcome import (
     Resolved,
     who,
 )
-from wavetank.model.services.policy import (
-    ANYONE,
-    EXTERNAL_CLIENT,
-    INGRESS_PROXY,
-    Peer,
-    find_denial,
-    peer_of,
-)
-from wavetank.model.sorts import NodeName, ObjectKey
 from wavetank.model.values import frozen
 
 Moved = Transition[ControlPlane]

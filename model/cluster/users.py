@@ -16,11 +16,11 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Get
-from wavetank.model.client.asks import Reconciling
-from wavetank.model.cluster.cast import Cast
+from wavetank.model.client.effects import Reconciling
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.handling import send
+from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.initial_state import add_node
 from wavetank.model.cluster.kubectl import (
     WORKLOADS,
     Drained,
@@ -38,12 +38,12 @@ from wavetank.model.cluster.kubectl import (
 )
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.processes import spawn
-from wavetank.model.cluster.start import add_node
+from wavetank.model.cluster.request_handling import send
 from wavetank.model.cluster.suspension import may_suspend
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import once, recent
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.same import once, recent
-from wavetank.model.sorts import NodeName, ObjectKey
+from wavetank.model.semantic_types import NodeName, ObjectKey
 from wavetank.model.values import frozen
 
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from wavetank.model.apiserver.admission.recorded import Callout
-from wavetank.model.apiserver.asks import AskOfItself
-from wavetank.model.apiserver.atomic import Handled, ask_itself
+from wavetank.model.apiserver.admission.recorded_replies import Callout
+from wavetank.model.apiserver.atomic_runner import Handled, ask_itself
+from wavetank.model.apiserver.effects import AskOfItself
 from wavetank.model.apiserver.watch_cache import WatchCache
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.interface import Observation

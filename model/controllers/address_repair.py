@@ -13,16 +13,16 @@ lists it in ``controllers``.
 from __future__ import annotations
 
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.addresses import node_ports
-from wavetank.model.apiserver.ranges import ADDRESSES, PORTS, RangeAllocation, number_of
+from wavetank.model.apiserver.range_allocator import ADDRESSES, PORTS, RangeAllocation, number_of
 from wavetank.model.apiserver.requests import Get, List, Response, Update
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember, again_after
+from wavetank.model.apiserver.service_allocation import node_ports
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember, again_after
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 EVERY = 180
 """Interval between repair passes, in seconds."""

@@ -18,8 +18,8 @@ from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_of
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.asks import Ask, has_failed
 from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.effects import Ask, has_failed
 from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve

@@ -14,25 +14,25 @@ It also lists volumes that need no attachment, such as NFS, but never makes them
 
 from __future__ import annotations
 
-from wavetank.model.api.attachment import (
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from wavetank.model.api.volume_attachment import (
     attached_to,
     claims_of,
     in_use_on,
     is_attachable,
     with_attached,
 )
-from wavetank.model.api.claims import modes_of
-from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from wavetank.model.api.volume_binding import modes_of
 from wavetank.model.apiserver.requests import List, Response
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
-from wavetank.model.controllers.noticed import Noticed
+from wavetank.model.controllers.first_observed import Noticed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 LOOK = "volumes"
 

@@ -10,8 +10,8 @@ from __future__ import annotations
 from wavetank.model.api.node import Node
 from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Get
-from wavetank.model.client.asks import Reconciled, Reconciling
 from wavetank.model.client.controller import controller
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.flags import NO_TAINT_RETRY
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve

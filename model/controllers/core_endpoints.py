@@ -14,19 +14,19 @@ from typing import Any
 
 from wavetank.model.api.codec import encode
 from wavetank.model.api.endpoints import Endpoints
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Endpoint, EndpointPort, Service
-from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.requests import Create
-from wavetank.model.client.asks import Reconciling
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
-from wavetank.model.controllers.endpoints import ENDPOINTS, endpoints_of, labels_of
-from wavetank.model.controllers.slicing import Ports
+from wavetank.model.controllers.endpoint_slice_packing import Ports
+from wavetank.model.controllers.endpoint_slices import ENDPOINTS, endpoints_of, labels_of
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MANAGED_BY_LABEL, MANAGER = "endpoints.kubernetes.io/managed-by", "endpoint-controller"
 

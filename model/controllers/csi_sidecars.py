@@ -6,19 +6,19 @@ attach/detach controller do this work themselves, so these run only beside the r
 
 from __future__ import annotations
 
-from wavetank.model.api.claims import BY_HAND, SELECTED_NODE, class_of, waits_for_a_pod
 from wavetank.model.api.meta import is_deleting, key_of, names_in_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.stored_kinds import VolumeAttachment
+from wavetank.model.api.volume_binding import BY_HAND, SELECTED_NODE, class_of, waits_for_a_pod
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import Reconciling, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciling, try_again
 from wavetank.model.client.view import View
-from wavetank.model.controllers.binding import RELEASED, provisioned
+from wavetank.model.controllers.persistent_volume import RELEASED, provisioned
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 REQUESTED_PROVISIONER = "volume.kubernetes.io/storage-provisioner"
 """The claim annotation with which the binder asks for a volume."""

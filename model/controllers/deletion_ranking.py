@@ -17,7 +17,7 @@ from math import inf
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import NodeName, ObjectName, Uid
+from wavetank.model.semantic_types import NodeName, ObjectName, Uid
 from wavetank.model.values import frozen
 
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"

@@ -19,17 +19,25 @@ from wavetank.model.api.meta import (
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Delete, Request, Response
-from wavetank.model.client.asks import (
-    Ask,
-    Reconciled,
-    Reconciling,
-    again_after,
-    has_failed,
-)
 from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
+from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
+from wavetank.model.controllers.deployment_conditions import (
+    is_complete,
+    seconds_left,
+    with_available,
+    with_failure,
+    with_progress,
+)
+from wavetank.model.controllers.deployment_scaling import (
+    ReplicaSetSize,
+    Rollout,
+    Strategy,
+    rolling_step,
+    scale,
+)
 from wavetank.model.controllers.new_replica_set import (
     DESIRED,
     HISTORY,
@@ -46,23 +54,9 @@ from wavetank.model.controllers.new_replica_set import (
     sized,
     with_revision,
 )
-from wavetank.model.controllers.progress import (
-    is_complete,
-    seconds_left,
-    with_available,
-    with_failure,
-    with_progress,
-)
-from wavetank.model.controllers.scaling import (
-    ReplicaSetSize,
-    Rollout,
-    Strategy,
-    rolling_step,
-    scale,
-)
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @program

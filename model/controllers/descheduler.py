@@ -12,11 +12,11 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import matches
 from wavetank.model.apiserver.requests import Evict
-from wavetank.model.client.asks import Reconciled, Reconciling
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 INTERVAL_SECONDS = 10
 

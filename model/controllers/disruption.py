@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.carried import items_of
+from wavetank.model.api.json_mapping import NOTHING
 from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import (
@@ -19,24 +19,18 @@ from wavetank.model.api.policy import (
     PodDisruptionBudgetStatus,
 )
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import NOTHING
+from wavetank.model.api.untyped_fields import items_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.asks import (
-    Ask,
-    Reconciled,
-    Reconciling,
-    again_after,
-    has_failed,
-)
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.client.view import View
-from wavetank.model.controllers.budget import DELETION_TIMEOUT, Budget, Guarded, budget_status
+from wavetank.model.controllers.pdb_status import DELETION_TIMEOUT, Budget, Guarded, budget_status
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ProcessName, Uid
+from wavetank.model.semantic_types import ProcessName, Uid
 
 NOBODY = Uid("")
 """Placeholder controller UID for unmanaged pods."""

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.api.carried import items_of
 from wavetank.model.api.codec import decode
 from wavetank.model.api.endpoints import Endpoints
+from wavetank.model.api.json_mapping import Rest, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting
-from wavetank.model.api.objects import as_stored
+from wavetank.model.api.object_codec import as_stored
 from wavetank.model.api.service import (
     SERVICE_NAME_LABEL,
     Endpoint,
@@ -22,15 +22,15 @@ from wavetank.model.api.service import (
     EndpointSlice,
     Service,
 )
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.untyped_fields import items_of
 from wavetank.model.apiserver.requests import Create, Request, Response
-from wavetank.model.client.asks import Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.view import View
-from wavetank.model.controllers.endpoints import MANAGED_BY_LABEL
+from wavetank.model.controllers.endpoint_slices import MANAGED_BY_LABEL
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MANAGER = "endpointslicemirroring-controller.k8s.io"
 SKIP_MIRROR = "endpointslice.kubernetes.io/skip-mirror"

@@ -6,21 +6,21 @@ it with the pod. Work queue keys are pods.
 
 from __future__ import annotations
 
-from wavetank.model.api.attachment import ephemeral_claims
-from wavetank.model.api.carried import within
+from wavetank.model.api.json_mapping import Rest, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import is_deleting, names_in_key
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.volume_attachment import ephemeral_claims
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import Reconciling, again_after
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.effects import Reconciling, again_after
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @program

@@ -18,16 +18,16 @@ from typing import Any
 
 from attrs import field
 
-from wavetank.model.annotated import SORT
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Response
-from wavetank.model.client.asks import Ask, Recall, Reconciled, Remember
 from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.effects import Ask, Recall, Reconciled, Remember
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
-from wavetank.model.sorts import Moment, Uid, Unread
+from wavetank.model.semantic_types import Moment, Uid, Unread
+from wavetank.model.type_structure import SORT
 from wavetank.model.values import frozen
 
 EXPECTATIONS_TTL = 300

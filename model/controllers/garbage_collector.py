@@ -15,27 +15,21 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.kind import Kind
+from wavetank.model.api.kind_table import KINDS, ROWS
 from wavetank.model.api.kinds import defined_kinds, find_kind, is_owner, kind_named, owners_kind
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.rows import KINDS, ROWS
 from wavetank.model.apiserver.deletion import FOREGROUND, ORPHAN
 from wavetank.model.apiserver.requests import Delete, Get, Response, Update
 from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached
-from wavetank.model.client.asks import (
-    Ask,
-    Reconciled,
-    Reconciling,
-    again_after,
-    has_failed,
-)
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ObjectKey, ProcessName
+from wavetank.model.semantic_types import ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
 HOLDS, WAITS, GONE, UNSEEN = "holds", "waits", "gone", "unseen"

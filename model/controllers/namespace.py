@@ -14,27 +14,21 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.devices import CLAIM_KINDS
+from wavetank.model.api.kind_table import ROWS
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.rows import ROWS
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.apiserver.requests import Delete, Finalize, Get, List, Response, UpdateStatus
-from wavetank.model.client.asks import (
-    Ask,
-    Reconciled,
-    Reconciling,
-    again_after,
-    has_failed,
-)
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 FINALIZER = "kubernetes"
 """This controller's entry in a namespace's ``spec.finalizers``."""

@@ -11,21 +11,21 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.codec import encode
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
 from wavetank.model.api.pod import PodTemplate
-from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.asks import Ask, Reconciled, again_after, try_again
+from wavetank.model.client.effects import Ask, Reconciled, again_after, try_again
 from wavetank.model.client.view import View
-from wavetank.model.controllers.progress import with_creation
-from wavetank.model.controllers.scaling import Strategy, new_replica_set_replicas
+from wavetank.model.controllers.deployment_conditions import with_creation
+from wavetank.model.controllers.deployment_scaling import Strategy, new_replica_set_replicas
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import recent
 from wavetank.model.program import Program
-from wavetank.model.same import recent
 
 HASHES = 2
 """Number of template hash values. The real hash has 27^10, so it collides too, but rarely."""

@@ -21,8 +21,8 @@ from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, with_ready
 from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Delete, Request
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
 from wavetank.model.controllers.taint_eviction import (
     NOT_READY,
@@ -42,7 +42,7 @@ from wavetank.model.controllers.zones import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
-from wavetank.model.sorts import Moment, NodeName, ObjectKey, ProcessName
+from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
 MONITOR = "monitor"

@@ -14,13 +14,8 @@ from wavetank.model.api.pod import Pod, available_in, is_active, is_available
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetStatus, ReplicationController
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import (
-    Recall,
-    Reconciled,
-    Reconciling,
-    again_after,
-)
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling, again_after
 from wavetank.model.client.flags import FULL_STATUS
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
@@ -40,7 +35,7 @@ from wavetank.model.controllers.expectations import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 Replicated = ReplicaSet | ReplicationController
 

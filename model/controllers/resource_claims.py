@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from wavetank.model.api.devices import CLAIM_KINDS, ResourceClaim
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.asks import Reconciling
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.controllers.garbage_collector import collector
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @program

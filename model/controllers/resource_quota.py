@@ -11,19 +11,19 @@ Not modelled: object counts for kinds that it does not watch are charged but nev
 from __future__ import annotations
 
 from wavetank.model.api.batch import CronJob, Job
-from wavetank.model.api.carried import within
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.pod_sizes import counted_spec, sizes_of
 from wavetank.model.api.quota import ResourceQuota
+from wavetank.model.api.resize_resources import counted_spec, sizes_of
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.api.untyped_fields import within
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.admission.usage import (
+from wavetank.model.apiserver.admission.quota_usage import (
     Usage,
     amounts_in_quota,
     counts,
@@ -33,12 +33,12 @@ from wavetank.model.apiserver.admission.usage import (
     usage_of,
 )
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Reconciled, Reconciling, again_after
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciled, Reconciling, again_after
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 RESYNC_SECONDS = 300
 

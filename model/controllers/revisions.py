@@ -15,13 +15,13 @@ from typing import Any
 from wavetank.model.api.codec import decode, encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.json_mapping import Json, freeze, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
-from wavetank.model.api.wire import Json, freeze, thaw
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.asks import Ask, has_failed
+from wavetank.model.client.effects import Ask, has_failed
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim
 from wavetank.model.digest import digest

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from wavetank.model.api.access import ClusterRole
 from wavetank.model.api.meta import key_of
-from wavetank.model.client.asks import Reconciling
+from wavetank.model.api.rbac import ClusterRole
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 def with_aggregated_rules(role: ClusterRole, stored: Iterable[ClusterRole]) -> ClusterRole:

@@ -11,13 +11,13 @@ from wavetank.model.api.config import ROOT_CA, ConfigMap
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 PLACEHOLDER_CERTIFICATE = """\
 -----BEGIN CERTIFICATE-----

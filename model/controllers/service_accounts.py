@@ -10,11 +10,11 @@ from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import Reconciled, Reconciling
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 DEFAULT = "default"
 

@@ -17,7 +17,7 @@ from wavetank.model.api.selectors import Taint, tolerates
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Moment, ObjectKey, Uid
+from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
 UNREACHABLE = "node.kubernetes.io/unreachable"

@@ -7,19 +7,19 @@ that was created without the protection finalizer gets it here.
 
 from __future__ import annotations
 
-from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from wavetank.model.api.volume_attachment import claims_of
 from wavetank.model.apiserver.admission.storage_in_use import FINALIZERS, protected
 from wavetank.model.apiserver.requests import List, Response
-from wavetank.model.client.asks import Reconciled, Reconciling, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciled, Reconciling, try_again
 from wavetank.model.client.view import View
-from wavetank.model.controllers.binding import BOUND
+from wavetank.model.controllers.persistent_volume import BOUND
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @program

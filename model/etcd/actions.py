@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from wavetank.model.etcd.backend import after_batch
 from wavetank.model.etcd.client_actions import ASK_FOR_ALL, CLIENT_RULES
 from wavetank.model.etcd.cluster import EtcdWorld, cannot_commit_backend, commit_backend
-from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.lease_actions import LEASE_RULES, PassSecond, RunLessor, counts_leases
 from wavetank.model.etcd.operator_actions import OPERATE
-from wavetank.model.etcd.quiet import REPLICATE, REPLICATE_AROUND
+from wavetank.model.etcd.quiescence import REPLICATE, REPLICATE_AROUND
+from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.snapshot_actions import (
     HEAL_LATE,
     OPEN_SNAPSHOT,
@@ -20,7 +20,7 @@ from wavetank.model.etcd.snapshot_actions import (
 from wavetank.model.etcd.watch_actions import WATCH_RULES
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Row, Rule, Transition
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 

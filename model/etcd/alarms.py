@@ -6,7 +6,7 @@ from wavetank.model.etcd.errors import CORRUPT_CLUSTER, NO_SPACE
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke
 from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE, Alarm, AlarmReply, Alarms
 from wavetank.model.etcd.requests import Compact, DeleteRange, Operation, Put, Range, Request, Txn
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 
 KEY_OVERHEAD, LEASE_OVERHEAD = 256, 64
 """Estimated storage overhead in bytes of a key (beyond its name and value) and of a lease."""

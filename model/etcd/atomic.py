@@ -8,16 +8,16 @@ only by the responses that its client has not yet received.
 from __future__ import annotations
 
 from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.client import Client, Subscription, answered, taken
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import Refused, Reply, Request
+from wavetank.model.etcd.validation import why_ill_formed
 from wavetank.model.etcd.watch import Cancelled, Response, Watch, fill_stream
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
 from wavetank.model.raft.node import NONE
-from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
 FIRST = MemberId(1)

@@ -49,7 +49,7 @@ from wavetank.model.etcd.errors import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Ascending
+from wavetank.model.semantic_types import Ascending
 from wavetank.model.values import frozen
 
 ROOT = "root"

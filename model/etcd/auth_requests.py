@@ -5,7 +5,7 @@ Simplifications: a token is its user's name, and passwords are stored in plain t
 
 from __future__ import annotations
 
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.records import records
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Index, Revision
+from wavetank.model.semantic_types import Index, Revision
 from wavetank.model.values import frozen
 
 COMPACTION_BATCH = 2

@@ -13,7 +13,7 @@ from wavetank.model.etcd.requests import (
     is_read,
     is_serializable,
 )
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 from wavetank.model.values import frozen
 
 ITSELF = "etcd"

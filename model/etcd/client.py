@@ -17,7 +17,7 @@ from wavetank.model.etcd.watch import Response
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
-from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
 

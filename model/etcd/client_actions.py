@@ -13,14 +13,14 @@ from wavetank.model.etcd import requests
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client import Client
 from wavetank.model.etcd.cluster import EtcdWorld, give_up, send
-from wavetank.model.etcd.quiet import Replicate, is_quiet
+from wavetank.model.etcd.predefined_requests import DESCRIPTIONS, WISHES, About
+from wavetank.model.etcd.quiescence import Replicate, is_quiet
 from wavetank.model.etcd.requests import Compare, DeleteRange, Range, Request, Txn, prefixed
-from wavetank.model.etcd.wishes import DESCRIPTIONS, WISHES, About
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
 from wavetank.model.raft.node import NONE
-from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
 Moved = Transition[EtcdWorld]

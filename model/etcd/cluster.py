@@ -15,7 +15,6 @@ from wavetank.model.etcd.backend import Backend, committed_index
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client import Client, Subscription, answered, taken
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
-from wavetank.model.etcd.hosting import backend_of, founded, hosting, saving, server_of, servers_of
 from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.lessor import following
 from wavetank.model.etcd.maintenance import with_move_answered
@@ -29,6 +28,14 @@ from wavetank.model.etcd.observed import (
     Watched,
     WatchOpened,
 )
+from wavetank.model.etcd.raft_adapter import (
+    backend_of,
+    founded,
+    hosting,
+    saving,
+    server_of,
+    servers_of,
+)
 from wavetank.model.etcd.requests import Reply, Request
 from wavetank.model.etcd.server import EtcdServers, Server
 from wavetank.model.etcd.serving import serve
@@ -39,7 +46,7 @@ from wavetank.model.interface import Observation, Transition
 from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
 from wavetank.model.raft.group.group import RaftGroup, start_group
 from wavetank.model.raft.node import NONE, Node
-from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
 Moved = Transition["EtcdWorld"]

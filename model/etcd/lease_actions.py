@@ -13,7 +13,6 @@ from wavetank.model.etcd.call import ITSELF, Call
 from wavetank.model.etcd.client import Client
 from wavetank.model.etcd.client_actions import KEPT_CALL, Ask, cannot_ask, send_next
 from wavetank.model.etcd.cluster import EtcdWorld, react
-from wavetank.model.etcd.hosting import hosting, proposing
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseGrantReply,
@@ -23,10 +22,11 @@ from wavetank.model.etcd.lease_requests import (
 )
 from wavetank.model.etcd.lessor import Countdown, a_second_later, due
 from wavetank.model.etcd.observed import SecondPassed
+from wavetank.model.etcd.raft_adapter import hosting, proposing
 from wavetank.model.etcd.requests import Compare, Put, Request, Txn, TxnReply
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.sorts import LeaseId, MemberId, Revision
+from wavetank.model.semantic_types import LeaseId, MemberId, Revision
 from wavetank.model.values import frozen
 
 Moved = Transition[EtcdWorld]

@@ -5,7 +5,7 @@ Times are whole seconds, as in the API. ``lessor.py`` tracks expiry.
 
 from __future__ import annotations
 
-from wavetank.model.sorts import LeaseId, Revision
+from wavetank.model.semantic_types import LeaseId, Revision
 from wavetank.model.values import frozen
 
 

@@ -26,7 +26,7 @@ from wavetank.model.etcd.maintenance_requests import EmptyReply
 from wavetank.model.etcd.requests import KeyValue, Refused
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Ascending, LeaseId, Revision
+from wavetank.model.semantic_types import Ascending, LeaseId, Revision
 from wavetank.model.values import frozen
 
 TTL_LEAST = 2

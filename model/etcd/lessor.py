@@ -11,7 +11,7 @@ from wavetank.model.etcd.leases import Lease, Leases
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import Node, Role
-from wavetank.model.sorts import LeaseId
+from wavetank.model.semantic_types import LeaseId
 from wavetank.model.values import frozen
 
 FAILOVER_EXTENSION = 1

@@ -17,16 +17,6 @@ from wavetank.model.etcd.errors import (
     NOT_LEADER,
     UNHEALTHY,
 )
-from wavetank.model.etcd.hosting import (
-    answering,
-    backend_of,
-    hosting,
-    leader_for,
-    membership_at,
-    proposing,
-    reaches,
-    saving,
-)
 from wavetank.model.etcd.maintenance_requests import (
     Defragment,
     EmptyReply,
@@ -44,6 +34,16 @@ from wavetank.model.etcd.member_requests import (
     MembersReply,
 )
 from wavetank.model.etcd.permissions import why_denied
+from wavetank.model.etcd.raft_adapter import (
+    answering,
+    backend_of,
+    hosting,
+    leader_for,
+    membership_at,
+    proposing,
+    reaches,
+    saving,
+)
 from wavetank.model.etcd.records import hash_kv
 from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.server import Server
@@ -53,7 +53,7 @@ from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSi
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 Moved = Transition[RaftGroup]
 

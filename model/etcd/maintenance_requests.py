@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from wavetank.model.etcd.member_requests import MemberList
-from wavetank.model.sorts import Ascending, Index, MemberId, Revision, Term
+from wavetank.model.semantic_types import Ascending, Index, MemberId, Revision, Term
 from wavetank.model.values import frozen
 
 NOSPACE, CORRUPT = "NOSPACE", "CORRUPT"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.model.sorts import MemberId, Revision
+from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
 

@@ -19,7 +19,7 @@ from wavetank.model.etcd.member_requests import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Ascending, MemberId
+from wavetank.model.semantic_types import Ascending, MemberId
 from wavetank.model.values import frozen
 
 LEARNERS_MOST = 1

@@ -51,7 +51,7 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import LeaseId, Revision
+from wavetank.model.semantic_types import LeaseId, Revision
 from wavetank.model.values import frozen
 
 

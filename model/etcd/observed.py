@@ -8,7 +8,7 @@ from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.requests import KeyValue, RangeReply, Refused, Reply, TxnReply, ranges_in
 from wavetank.model.interface import Observation
-from wavetank.model.sorts import Index, MemberId, Revision
+from wavetank.model.semantic_types import Index, MemberId, Revision
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 

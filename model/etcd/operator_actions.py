@@ -25,7 +25,6 @@ from wavetank.model.etcd.auth_requests import (
 )
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.cluster import EtcdWorld, send
-from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.maintenance_requests import (
     CORRUPT,
     NOSPACE,
@@ -45,10 +44,11 @@ from wavetank.model.etcd.member_requests import (
 from wavetank.model.etcd.membership import peer_of
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import GaveUp
+from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.requests import Compact, Request, prefixed
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 OPERATOR = "operator"

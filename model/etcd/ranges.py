@@ -13,7 +13,7 @@ from typing import Protocol
 from wavetank.model.etcd.requests import TO_THE_END, KeyValue, Range, RangeReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 
 
 class Changed(Protocol):

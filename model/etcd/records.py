@@ -11,7 +11,7 @@ from wavetank.model.etcd.errors import COMPACTED, FUTURE_REVISION
 from wavetank.model.etcd.maintenance_requests import HashKVReply
 from wavetank.model.etcd.mvcc import NEVER, Store, numbered
 from wavetank.model.etcd.requests import KeyValue, Range, Refused, prefixed
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 
 
 def _varint(number: int) -> bytes:

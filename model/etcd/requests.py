@@ -12,7 +12,6 @@ from typing import Any, Protocol
 
 from attrs import field
 
-from wavetank.model.annotated import SORT
 from wavetank.model.etcd.auth_requests import AuthReply, AuthRequest
 from wavetank.model.etcd.lease_requests import (
     LeaseKeepAlive,
@@ -23,8 +22,9 @@ from wavetank.model.etcd.lease_requests import (
 )
 from wavetank.model.etcd.maintenance_requests import Alarm, LocalRequest, MaintenanceReply
 from wavetank.model.etcd.member_requests import MemberChange, MembersReply
-from wavetank.model.sorts import LeaseId, Revision, Version
+from wavetank.model.semantic_types import LeaseId, Revision, Version
 from wavetank.model.stored_names import stored_name
+from wavetank.model.type_structure import SORT
 from wavetank.model.values import frozen
 
 TO_THE_END = "\0"

@@ -30,11 +30,11 @@ from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.watch import Watch
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import Same
 from wavetank.model.raft.group.application import Done
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.node import ReadState
-from wavetank.model.same import Same
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 from wavetank.model.values import frozen
 
 

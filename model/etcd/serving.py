@@ -10,24 +10,24 @@ from __future__ import annotations
 from wavetank.model.etcd.alarms import cost
 from wavetank.model.etcd.backend import db_size
 from wavetank.model.etcd.call import ITSELF, Call
-from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.model.etcd.errors import NO_SPACE, NOT_FOR_LEARNERS, TOO_LARGE
-from wavetank.model.etcd.hosting import answering, hosting, leader_for, proposing, server_of
 from wavetank.model.etcd.lease_requests import LeaseKeepAlive, LeaseTimeToLive
 from wavetank.model.etcd.lessor import Countdown
 from wavetank.model.etcd.maintenance import maintain
 from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm, LocalRequest, Status
 from wavetank.model.etcd.member_requests import MemberChange
+from wavetank.model.etcd.raft_adapter import answering, hosting, leader_for, proposing, server_of
 from wavetank.model.etcd.requests import Operation, Range, Refused, Request
 from wavetank.model.etcd.server import Server, read_locally
+from wavetank.model.etcd.validation import why_ill_formed
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Transition
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node
 from wavetank.model.raft.read import is_singleton, may_serve_reads
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 Moved = Transition[RaftGroup]
 

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from wavetank.model.etcd.cluster import EtcdWorld, react
-from wavetank.model.etcd.hosting import hosting
-from wavetank.model.etcd.quiet import replication
+from wavetank.model.etcd.quiescence import replication
+from wavetank.model.etcd.raft_adapter import hosting
 from wavetank.model.etcd.server import with_snapshots_opened
 from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
 from wavetank.model.raft.group import rules as raft
-from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.clocks import TICK
 from wavetank.model.raft.group.links import DROP, HEAL
-from wavetank.model.sorts import MemberId
+from wavetank.model.raft.group.storage_actions import COMPACT
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.ranges import is_within
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
 

@@ -9,7 +9,7 @@ from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.watch import Progress, fill_stream, notify_progress
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Rule, Transition
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 Moved = Transition[EtcdWorld]

@@ -21,7 +21,7 @@ from wavetank.model.etcd.watch import (
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
 FRAGMENT_BYTES = 2 * 1024 * 1024

@@ -20,10 +20,10 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.pod_sizes import allocated_spec, sizes_of, with_sizes
+from wavetank.model.api.resize_resources import allocated_spec, sizes_of, with_sizes
 from wavetank.model.api.selectors import node_affinity_matches
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.asks import Ask, Recall, Remember
+from wavetank.model.client.effects import Ask, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap

@@ -17,7 +17,7 @@ from collections.abc import Iterator, Sequence
 from wavetank.model.api.pod import Pod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun
-from wavetank.model.sorts import Moment, ObjectKey, Uid
+from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
 FIRST_BACK_OFF = 10

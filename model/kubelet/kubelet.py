@@ -11,16 +11,24 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.attachment import with_in_use
 from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, with_condition
 from wavetank.model.api.node import READY as NODE_READY
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active, is_terminal
-from wavetank.model.api.pod_sizes import DEFERRED
+from wavetank.model.api.resize_resources import DEFERRED
+from wavetank.model.api.volume_attachment import with_in_use
 from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
-from wavetank.model.client.asks import Ask, Enqueue, Recall, Reconciled, Reconciling, Remember, Tell
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import (
+    Ask,
+    Enqueue,
+    Recall,
+    Reconciled,
+    Reconciling,
+    Remember,
+    Tell,
+)
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.admission import admit_all, known_node, refusal, refused_again
@@ -30,9 +38,8 @@ from wavetank.model.kubelet.pressure import (
     relieve,
     with_shortages,
 )
-from wavetank.model.kubelet.probing import probe, until_probes_turn
+from wavetank.model.kubelet.probe_manager import probe, until_probes_turn
 from wavetank.model.kubelet.references import SYNC_SECONDS, follows, read_again
-from wavetank.model.kubelet.reporting import report, with_gates
 from wavetank.model.kubelet.resize import RETRY_SECONDS, after_resize
 from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
 from wavetank.model.kubelet.static_pods import (
@@ -49,7 +56,8 @@ from wavetank.model.kubelet.status import (
     last_status,
     still_runs,
 )
-from wavetank.model.kubelet.stopping import (
+from wavetank.model.kubelet.status_manager import report, with_gates
+from wavetank.model.kubelet.termination import (
     removal,
     seconds_left,
     terminate,
@@ -61,7 +69,7 @@ from wavetank.model.machines.commands import Inspect, KillPod, Note, StartPod
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodRejected
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 HEARTBEAT = "heartbeat"
 HEARTBEAT_SECONDS = 10

@@ -17,12 +17,12 @@ from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import Taint, tolerates
-from wavetank.model.client.asks import Ask, Recall, Remember
+from wavetank.model.client.effects import Ask, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.containers import BackOff, Memory
 from wavetank.model.machines.commands import EvictPod
-from wavetank.model.machines.life import disk_of, memory_of
+from wavetank.model.machines.container_timeline import disk_of, memory_of
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 from wavetank.model.values import frozen

@@ -15,12 +15,12 @@ from collections.abc import Iterator
 from math import ceil
 
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import NOTHING, Rest, thaw
 from wavetank.model.api.pod import Container, Probe
-from wavetank.model.api.wire import NOTHING, Rest, thaw
 from wavetank.model.kubelet.hooks import POST_START, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import IN_ITS_HOOK, UNPROBED, ContainerRun
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 STARTUP, LIVENESS = "startup", "liveness"

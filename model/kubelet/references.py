@@ -16,13 +16,13 @@ from wavetank.model.api.config import ROOT_CA as ROOT_CA
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.commands import Inspect, Note
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
 SYNC_SECONDS = 60

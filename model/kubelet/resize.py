@@ -12,7 +12,13 @@ from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import Condition, condition
 from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.pod_sizes import DEFERRED, INFEASIBLE, RESIZE_PENDING, sizes_of, with_sizes
+from wavetank.model.api.resize_resources import (
+    DEFERRED,
+    INFEASIBLE,
+    RESIZE_PENDING,
+    sizes_of,
+    with_sizes,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.machine import Machine, Sandbox, lacking
 

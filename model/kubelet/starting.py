@@ -13,11 +13,17 @@ from wavetank.model.api.container_status import Terminated
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.pod_sizes import allocated_spec, sizes_of
-from wavetank.model.client.asks import Ask, Look, Recall, Remember
+from wavetank.model.api.resize_resources import allocated_spec, sizes_of
+from wavetank.model.client.effects import Ask, Look, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.container_validation import (
+    CONFIG_ERROR,
+    INVALID_IMAGE,
+    is_image_name,
+    runs_as_forbidden_root,
+)
 from wavetank.model.kubelet.containers import (
     Memory,
     is_due,
@@ -25,7 +31,6 @@ from wavetank.model.kubelet.containers import (
     seconds_to_wait,
 )
 from wavetank.model.kubelet.hooks import POST_START, hook_seconds
-from wavetank.model.kubelet.mounting import mount
 from wavetank.model.kubelet.references import (
     Found,
     Versions,
@@ -33,15 +38,10 @@ from wavetank.model.kubelet.references import (
     in_volumes,
     read,
 )
-from wavetank.model.kubelet.refusals import (
-    CONFIG_ERROR,
-    INVALID_IMAGE,
-    is_image_name,
-    runs_as_forbidden_root,
-)
-from wavetank.model.kubelet.reporting import report
 from wavetank.model.kubelet.resize import from_checkpoint
 from wavetank.model.kubelet.status import while_it_is_made
+from wavetank.model.kubelet.status_manager import report
+from wavetank.model.kubelet.volume_manager import mount
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.commands import Inspect, StartContainers
 from wavetank.model.machines.container import (
@@ -52,7 +52,7 @@ from wavetank.model.machines.container import (
     stage_of,
     started,
 )
-from wavetank.model.machines.life import living, with_ports_bound
+from wavetank.model.machines.container_timeline import living, with_ports_bound
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
 from wavetank.model.values import frozen

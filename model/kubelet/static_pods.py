@@ -15,12 +15,12 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec, is_terminal
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.machine import Machine
 from wavetank.model.program import Program
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 MIRROR = "kubernetes.io/config.mirror"
 """Mirror pod annotation that holds the static pod's UID."""

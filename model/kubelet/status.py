@@ -15,14 +15,14 @@ from wavetank.model.api.container_status import (
     Terminated,
     Waiting,
 )
+from wavetank.model.api.json_mapping import NOTHING, Rest
 from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import READY, TERMINAL, Container, Pod, PodSpec, PodStatus, with_ready
-from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.containers import should_run_again
 from wavetank.model.kubelet.resize import with_resize_status
 from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun, ended
-from wavetank.model.machines.life import KILLED, STOPPED
+from wavetank.model.machines.container_timeline import KILLED, STOPPED
 from wavetank.model.machines.machine import Sandbox, with_containers
 
 EVICTED = "Evicted"

@@ -11,11 +11,11 @@ from typing import TypeAlias
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
+from wavetank.model.machines.container_timeline import KILLED, lived_until, told_to_stop
 from wavetank.model.machines.forwarding import Chain, with_service
-from wavetank.model.machines.life import KILLED, lived_until, told_to_stop
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodStarted, PodStopped, RulesWritten
-from wavetank.model.sorts import Moment, ObjectKey, Uid
+from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
 

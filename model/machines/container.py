@@ -11,7 +11,7 @@ from wavetank.model.api.pod import Container, Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.sorts import Count, Mark, Moment, Revision
+from wavetank.model.semantic_types import Count, Mark, Moment, Revision
 from wavetank.model.values import frozen
 
 EXIT_CODES = "wavetank.dev/exit-codes"

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Address, Count, Moment, ObjectKey, Uid
+from wavetank.model.semantic_types import Address, Count, Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
 AT_NODES = "node"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 
 
 def is_answered(sandbox: Sandbox, port: int, now: Moment) -> bool:

@@ -12,13 +12,13 @@ from attrs import field
 
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.pod_sizes import Sizes
+from wavetank.model.api.resize_resources import Sizes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.forwarding import NO_RULES, Forwarding
-from wavetank.model.sorts import Count, Mark, Moment, ObjectKey, Revision, Since, Uid
+from wavetank.model.semantic_types import Count, Mark, Moment, ObjectKey, Revision, Since, Uid
 from wavetank.model.values import frozen
 
 PODS = "pods"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.model.interface import Observation
 from wavetank.model.machines.forwarding import Chain
-from wavetank.model.sorts import NodeName, ObjectKey, Uid
+from wavetank.model.semantic_types import NodeName, ObjectKey, Uid
 from wavetank.model.values import frozen
 
 

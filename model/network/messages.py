@@ -13,7 +13,7 @@ from typing import Generic, TypeVar
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Ascending
+from wavetank.model.semantic_types import Ascending
 from wavetank.model.values import frozen
 
 A = TypeVar("A")

@@ -7,9 +7,9 @@ from collections.abc import Callable
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.commit import maybe_commit
 from wavetank.model.raft.log import find_conflict_by_term
+from wavetank.model.raft.logger import DEBUG, INFO
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, note
-from wavetank.model.raft.notes import DEBUG, INFO
 from wavetank.model.raft.progress import (
     Progress,
     ProgressState,
@@ -22,7 +22,7 @@ from wavetank.model.raft.progress import (
 from wavetank.model.raft.read import receive_read_confirmation, release_postponed_reads
 from wavetank.model.raft.replication import broadcast_append, maybe_send_append, send_append
 from wavetank.model.raft.transfer import is_ready_to_lead, send_timeout_now
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def of_a_member(handler: Callable[[Node, Message], Node]) -> Callable[[Node, Message], Node]:

@@ -9,7 +9,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.configure import leave_joint_if_due
 from wavetank.model.raft.log import Entry, entry_size, limit_size, payload_size
 from wavetank.model.raft.node import Applying, Node
-from wavetank.model.sorts import Index
+from wavetank.model.semantic_types import Index
 
 
 def last_appliable(node: Node, *, unstable_too: bool) -> Index:

@@ -10,7 +10,7 @@ from wavetank.model.raft.log import Log
 from wavetank.model.raft.node import Node
 from wavetank.model.raft.progress import Progress
 from wavetank.model.raft.quorum import joint_committed_index
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 
 
 def may_commit_by_counting(log: Log, index: Index, term: Term) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from enum import Enum
 
-from wavetank.model.sorts import Ascending, MemberId
+from wavetank.model.semantic_types import Ascending, MemberId
 from wavetank.model.values import frozen
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.commit import maybe_commit
 from wavetank.model.raft.conf_change import ConfChange
+from wavetank.model.raft.logger import DEBUG, INFO
 from wavetank.model.raft.membership import Refused, Roster, change
 from wavetank.model.raft.node import NONE, Node, Role, note
-from wavetank.model.raft.notes import DEBUG, INFO
 from wavetank.model.raft.proposal import propose_conf_change
 from wavetank.model.raft.replication import broadcast_append, maybe_send_append
 from wavetank.model.raft.roles import become_follower

@@ -6,14 +6,14 @@ from enum import Enum
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Log, is_up_to_date, unplaced
+from wavetank.model.raft.logger import DEBUG, INFO, WARN
 from wavetank.model.raft.message import TRANSFER, Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role, note, send
-from wavetank.model.raft.notes import DEBUG, INFO, WARN
 from wavetank.model.raft.progress import become_replicate
 from wavetank.model.raft.quorum import VoteResult, joint_vote_result
 from wavetank.model.raft.replication import append_entries, broadcast_append
 from wavetank.model.raft.roles import become_candidate, become_follower, become_pre_candidate, reset
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 
 
 class Campaign(Enum):

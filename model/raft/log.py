@@ -10,7 +10,7 @@ from collections.abc import Hashable
 from typing import Protocol, cast
 
 from wavetank.model.raft.conf_change import ConfChange, Configuration
-from wavetank.model.sorts import Index, Term
+from wavetank.model.semantic_types import Index, Term
 from wavetank.model.values import frozen
 
 

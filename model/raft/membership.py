@@ -14,7 +14,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
 from wavetank.model.raft.progress import Progress
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 from wavetank.model.values import frozen
 
 

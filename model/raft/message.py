@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum
 
 from wavetank.model.raft.log import Entry, Snapshot
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.model.values import frozen
 
 APPEND_THREAD = MemberId(-1)

@@ -13,10 +13,10 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Log, Snapshot
+from wavetank.model.raft.logger import Note
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.notes import Note
 from wavetank.model.raft.progress import Progress
-from wavetank.model.sorts import Ascending, Bytes, Index, MemberId, Term, Ticks
+from wavetank.model.semantic_types import Ascending, Bytes, Index, MemberId, Term, Ticks
 from wavetank.model.values import frozen
 
 NONE = MemberId(0)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from enum import Enum
 
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Bytes, Index
+from wavetank.model.semantic_types import Bytes, Index
 from wavetank.model.values import frozen
 
 

@@ -10,12 +10,12 @@ from collections.abc import Hashable
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ConfChange
 from wavetank.model.raft.log import Entry, Explicit, unplaced
+from wavetank.model.raft.logger import DEBUG, INFO
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role, note, send
-from wavetank.model.raft.notes import DEBUG, INFO
 from wavetank.model.raft.replication import append_entries, broadcast_append, refuse_over_limit
 from wavetank.model.raft.transfer import is_transferring
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 Proposed = tuple[Node, bool]
 """The new node, and True if the proposal was accepted or forwarded, False if it was dropped."""

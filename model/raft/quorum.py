@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from enum import Enum
 
 from wavetank.model.raft.conf_change import Configuration
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 UNBOUNDED = Index(2**64 - 1)
 """The committed index of an empty set of voters: effectively infinite."""

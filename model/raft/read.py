@@ -6,12 +6,12 @@ from collections.abc import Collection
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import Configuration
+from wavetank.model.raft.logger import INFO
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, PendingRead, ReadOnly, ReadState, Role, note, send
-from wavetank.model.raft.notes import INFO
 from wavetank.model.raft.quorum import joint_has_quorum
 from wavetank.model.raft.replication import broadcast_heartbeat
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def may_serve_reads(node: Node) -> bool:

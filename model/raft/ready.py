@@ -18,7 +18,7 @@ from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.message import APPEND_THREAD, APPLY_THREAD, Message, MessageType
 from wavetank.model.raft.node import NONE, Node, NodeConfig, ReadState, Role, Unstable
 from wavetank.model.raft.step import step
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.model.values import frozen
 
 

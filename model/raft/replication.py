@@ -12,12 +12,12 @@ from wavetank.model.raft.log import (
     limit_size,
     payload_size,
 )
+from wavetank.model.raft.logger import DEBUG, INFO, WARN
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node, Unstable, note, send
-from wavetank.model.raft.notes import DEBUG, INFO, WARN
 from wavetank.model.raft.progress import Progress, ProgressState, sent_commit, sent_entries
 from wavetank.model.raft.snapshot import send_snapshot
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 
 
 def exceeds_uncommitted_size(node: Node, size: int) -> bool:

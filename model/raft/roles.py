@@ -10,10 +10,10 @@ from typing import Any
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.logger import INFO
 from wavetank.model.raft.node import NONE, Node, Role, note, ticks_until_candidacy
-from wavetank.model.raft.notes import INFO
 from wavetank.model.raft.progress import Progress
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 
 NO_VOTES: FrozenMap[MemberId, bool] = FrozenMap()
 

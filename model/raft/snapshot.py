@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Log, Snapshot
+from wavetank.model.raft.logger import DEBUG, INFO, WARN
 from wavetank.model.raft.membership import restore as restore_roster
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role, Unstable, note, send
-from wavetank.model.raft.notes import DEBUG, INFO, WARN
 from wavetank.model.raft.progress import Progress, ProgressState, become_probe, become_snapshot
 from wavetank.model.raft.roles import become_follower
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def send_snapshot(node: Node, peer: MemberId, progress: Progress) -> tuple[Node, bool]:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from wavetank.model.raft.configure import switch_to_configuration
+from wavetank.model.raft.logger import INFO
 from wavetank.model.raft.membership import restore
 from wavetank.model.raft.node import NONE, Applying, Node, NodeConfig, Stable, Unstable, note
-from wavetank.model.raft.notes import INFO
 from wavetank.model.raft.roles import become_follower
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def start_node(

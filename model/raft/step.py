@@ -18,9 +18,9 @@ from wavetank.model.raft.acknowledgement import (
 )
 from wavetank.model.raft.apply import applied_entries, applied_to
 from wavetank.model.raft.election import note_vote, receive_vote, receive_vote_response
+from wavetank.model.raft.logger import INFO
 from wavetank.model.raft.message import TRANSFER, Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role, note, send
-from wavetank.model.raft.notes import INFO
 from wavetank.model.raft.proposal import propose_entries
 from wavetank.model.raft.read import (
     forward_read_index,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.election import Campaign, hup, is_promotable
+from wavetank.model.raft.logger import WARN
 from wavetank.model.raft.node import NONE, Node, Role, note
-from wavetank.model.raft.notes import WARN
 from wavetank.model.raft.quorum import joint_has_quorum
 from wavetank.model.raft.replication import broadcast_heartbeat
 from wavetank.model.raft.roles import become_follower

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.election import Campaign, hup
+from wavetank.model.raft.logger import DEBUG, ERROR, INFO
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, ReadOnly, Role, note, send
-from wavetank.model.raft.notes import DEBUG, ERROR, INFO
 from wavetank.model.raft.progress import Progress
 from wavetank.model.raft.replication import send_append
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 
 def is_ready_to_lead(node: Node, progress: Progress) -> bool:

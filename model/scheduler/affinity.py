@@ -10,11 +10,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TypeAlias
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.same import once
-from wavetank.model.scheduler.refusal import Refusal, never
+from wavetank.model.identity_cache import once
+from wavetank.model.scheduler.affinity_terms import (
+    AWAY,
+    NEAR,
+    PREFERRED,
+    Namespaces,
+    Term,
+    terms_of,
+)
+from wavetank.model.scheduler.node_aggregates import tally
+from wavetank.model.scheduler.rejection import Refusal, never
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
-from wavetank.model.scheduler.tally import tally
-from wavetank.model.scheduler.terms import AWAY, NEAR, PREFERRED, Namespaces, Term, terms_of
 from wavetank.model.values import frozen
 
 Domains: TypeAlias = tuple[str, Mapping[str, int]]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.asks import (
+from wavetank.model.client.effects import (
     Enqueue,
     Look,
     Recall,
@@ -35,7 +35,7 @@ from wavetank.model.scheduler.queue import (
     with_failure,
     woken_by_room,
 )
-from wavetank.model.scheduler.refusal import Refusal
+from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.unschedulable import ERROR, report
 from wavetank.model.scheduler.volumes import open_claims, wait_for_claims
 

@@ -13,7 +13,7 @@ from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.client.index import Cache
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 from wavetank.model.scheduler.devices import Devices
 from wavetank.model.scheduler.memory import Assumed, Memory
 from wavetank.model.scheduler.snapshot import (

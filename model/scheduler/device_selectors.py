@@ -15,9 +15,9 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any
 
-from wavetank.model.api.carried import within
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.untyped_fields import within
 
 MAX_LENGTH = 10_240
 """The longest expression that the API server accepts."""

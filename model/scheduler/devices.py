@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.codec import decode
 from wavetank.model.api.devices import (
     CLAIM_KINDS,
@@ -24,13 +23,14 @@ from wavetank.model.api.devices import (
     claim_references,
     claim_spec,
 )
+from wavetank.model.api.json_mapping import Rest, thaw
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import NodeSelectorTerm, matches_term
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.refusal import Refusal, never
+from wavetank.model.scheduler.rejection import Refusal, never
 from wavetank.model.values import frozen
 
 Reference = tuple[str, str]

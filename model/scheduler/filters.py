@@ -13,7 +13,7 @@ from functools import lru_cache
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.pod import ContainerPort, Pod
 from wavetank.model.api.selectors import Taint, node_affinity_matches, untolerated
-from wavetank.model.scheduler.refusal import Refusal, never
+from wavetank.model.scheduler.rejection import Refusal, never
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, host_ports, pod_requests, selects
 
 UNSCHEDULABLE = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")

@@ -15,7 +15,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.sorts import Mark, Moment, NodeName, ObjectKey, Revision, Uid
+from wavetank.model.semantic_types import Mark, Moment, NodeName, ObjectKey, Revision, Uid
 from wavetank.model.values import frozen
 
 DEFAULT = SchedulerConfig()

@@ -13,11 +13,11 @@ from typing import Any, TypeAlias
 from attrs import field
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.asks import Ask
 from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.effects import Ask
 from wavetank.model.client.view import View
 from wavetank.model.program import Program
-from wavetank.model.scheduler.refusal import Refusal
+from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.values import frozen
 

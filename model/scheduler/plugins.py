@@ -13,19 +13,13 @@ from wavetank.model.api.pod import Pod, is_gated
 from wavetank.model.apiserver.requests import Bind, Response
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler import (
-    affinity,
-    devices,
-    filters,
-    hints,
-    scores,
-    scoring,
-    spread,
-    volumes,
-)
+from wavetank.model.scheduler import affinity, devices, filters, spread, volumes
+from wavetank.model.scheduler import queueing_hints as hints
+from wavetank.model.scheduler import score_formulas as scores
+from wavetank.model.scheduler import score_plugins as scoring
 from wavetank.model.scheduler.config import ProfileConfig
 from wavetank.model.scheduler.plugin import Binding, Plugin
-from wavetank.model.scheduler.refusal import Refusal, never
+from wavetank.model.scheduler.rejection import Refusal, never
 
 PREEMPTION, VOLUME_BINDING = "DefaultPreemption", "VolumeBinding"
 

@@ -15,7 +15,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.scheduler.profile import CURRENT, Profile, first_refusal, prepared
-from wavetank.model.scheduler.refusal import Refusal
+from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, only_with, with_node, with_pods
 from wavetank.model.values import frozen
 

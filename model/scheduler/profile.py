@@ -13,11 +13,11 @@ from typing import Any, TypeAlias
 from wavetank.model.api.causes import nearest
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 from wavetank.model.scheduler.config import ProfileConfig
 from wavetank.model.scheduler.plugin import POINTS, Plugin
 from wavetank.model.scheduler.plugins import PREEMPTION, default_plugins
-from wavetank.model.scheduler.refusal import Refusal
+from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.release_1_20 import plugins_1_20
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.values import frozen

@@ -23,12 +23,12 @@ from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.scheduler.hints import sides
 from wavetank.model.scheduler.memory import DEFAULT, Failed, Memory
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.profile import Profile, profile_of
+from wavetank.model.scheduler.queueing_hints import sides
 
 FLUSH_SECONDS = 300
 """Seconds after which an unschedulable pod is retried even if nothing has changed."""

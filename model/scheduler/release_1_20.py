@@ -20,17 +20,14 @@ from wavetank.model.scheduler.filters import (
 )
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.plugins import default_plugins
-from wavetank.model.scheduler.refusal import Refusal, never
-from wavetank.model.scheduler.scores import (
+from wavetank.model.scheduler.rejection import Refusal, never
+from wavetank.model.scheduler.score_formulas import (
     MAX_NODE_SCORE,
     balanced_allocation_1_20,
     least_allocated,
     stretched,
 )
-from wavetank.model.scheduler.scoring import (
-    image_locality_scores,
-    usage,
-)
+from wavetank.model.scheduler.score_plugins import image_locality_scores, usage
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, incoming_requests
 from wavetank.model.scheduler.spread import (
     SOFT,

@@ -12,24 +12,24 @@ from typing import Any
 from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.asks import Enqueue, Recall, Reconciled, Reconciling, Remember, Tell
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Enqueue, Recall, Reconciled, Reconciling, Remember, Tell
 from wavetank.model.client.observed import NodesEvaluated
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import Same
 from wavetank.model.program import program
-from wavetank.model.same import Same
 from wavetank.model.scheduler import queue
 from wavetank.model.scheduler.binding import assume, forget, go_on
 from wavetank.model.scheduler.cache import current, snapshot_of
-from wavetank.model.scheduler.decision import decide, nodes_to_find
 from wavetank.model.scheduler.memory import Memory, follow
+from wavetank.model.scheduler.node_selection import decide, nodes_to_find
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.preempting import make_room, nominated_pods
+from wavetank.model.scheduler.preemption_executor import make_room, nominated_pods
 from wavetank.model.scheduler.profile import Profile
-from wavetank.model.scheduler.refusal import explain
+from wavetank.model.scheduler.rejection import explain
 from wavetank.model.scheduler.unschedulable import UNSCHEDULABLE, report
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 NAMES = tuple(map(ProcessName, ("scheduler", "scheduler-2", "scheduler-3")))
 """Process names of the schedulers, in the order of their configurations."""

@@ -28,15 +28,15 @@ from wavetank.model.api.pod import (
     is_terminal,
 )
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.pod_sizes import counted_spec
+from wavetank.model.api.resize_resources import counted_spec
 from wavetank.model.api.selectors import LabelSelector, node_affinity_matches, satisfies
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
+from wavetank.model.scheduler.affinity_terms import Namespaces, Term, terms_of
 from wavetank.model.scheduler.devices import Devices, devices_of
 from wavetank.model.scheduler.storage import Storage, storage_of
-from wavetank.model.scheduler.terms import Namespaces, Term, terms_of
 from wavetank.model.values import frozen
 
 

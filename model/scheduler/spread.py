@@ -11,7 +11,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import inf, log
 from typing import TypeAlias
 
-from wavetank.model.api.claims import ZONE
 from wavetank.model.api.label_keys import narrowed
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
@@ -23,12 +22,13 @@ from wavetank.model.api.selectors import (
     node_affinity_matches,
     untolerated,
 )
+from wavetank.model.api.volume_binding import ZONE
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.refusal import Refusal, never
-from wavetank.model.scheduler.scores import MAX_NODE_SCORE
+from wavetank.model.scheduler.node_aggregates import tally
+from wavetank.model.scheduler.rejection import Refusal, never
+from wavetank.model.scheduler.score_formulas import MAX_NODE_SCORE
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
-from wavetank.model.scheduler.tally import tally
 from wavetank.model.values import frozen
 
 Constraints: TypeAlias = tuple[TopologySpreadConstraint, ...]

@@ -11,8 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.claims import claimant, class_of, volumes_for
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -22,7 +21,8 @@ from wavetank.model.api.storage import (
     StorageClass,
     attach_limits,
 )
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.volume_binding import claimant, class_of, volumes_for
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 

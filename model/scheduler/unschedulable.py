@@ -14,12 +14,12 @@ from typing import Any
 from wavetank.model.api.meta import Condition, condition, key_of
 from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.apiserver.requests import Get, Response, UpdateStatus
-from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Spawn
+from wavetank.model.client.effects import Ask, Recall, Reconciled, Reconciling, Spawn
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
 from wavetank.model.scheduler.memory import Memory
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 UNSCHEDULABLE, ERROR = "Unschedulable", "SchedulerError"
 

@@ -10,9 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TypeAlias
 
-from wavetank.model.api.attachment import claims_of
-from wavetank.model.api.carried import items_of, within
-from wavetank.model.api.claims import (
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.api.volume_binding import (
     ONE_POD,
     SELECTED_NODE,
     ZONE,
@@ -25,21 +29,17 @@ from wavetank.model.api.claims import (
     waits_for_a_pod,
     with_claim,
 )
-from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
-from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Recall, Remember
+from wavetank.model.client.effects import Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.cache import snapshot_of
 from wavetank.model.scheduler.memory import Assumed, Memory
+from wavetank.model.scheduler.node_aggregates import tally
 from wavetank.model.scheduler.plugin import Binding, Wait
-from wavetank.model.scheduler.refusal import Refusal, never
+from wavetank.model.scheduler.rejection import Refusal, never
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.scheduler.storage import Storage
-from wavetank.model.scheduler.tally import tally
 
 Disk: TypeAlias = tuple[tuple[object, ...], bool]
 """An inline disk volume's identity, and whether it can be shared with other read-only users."""

@@ -12,12 +12,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service, ServicePort
-from wavetank.model.client.asks import Reconciled, Reconciling
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
+from wavetank.model.semantic_types import Address, Namespace, ProcessName
 from wavetank.model.services.proxy import address_of, service_of
-from wavetank.model.sorts import Address, Namespace, ProcessName
 from wavetank.model.values import frozen
 
 ZONE = ".svc.cluster.local"

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 from wavetank.model.api.service import Endpoint, EndpointSlice
 from wavetank.model.machines.forwarding import Backend
-from wavetank.model.sorts import NodeName
+from wavetank.model.semantic_types import NodeName
 
 Port = tuple[str, str]
 """The name and the protocol of a Service port."""

@@ -13,19 +13,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.ingress import Ingress
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
-from wavetank.model.api.wire import Rest
-from wavetank.model.client.asks import Reconciled, Reconciling
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.machines.forwarding import Backend
 from wavetank.model.program import program
+from wavetank.model.semantic_types import ObjectKey, ProcessName
 from wavetank.model.services.endpoints import by_port, usable
 from wavetank.model.services.proxy import service_of
-from wavetank.model.sorts import ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
 

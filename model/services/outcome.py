@@ -7,7 +7,7 @@ response, a refused connection, and silence until it times out.
 from __future__ import annotations
 
 from wavetank.model.interface import Observation
-from wavetank.model.sorts import Address, NodeName, ObjectKey, Uid
+from wavetank.model.semantic_types import Address, NodeName, ObjectKey, Uid
 from wavetank.model.values import frozen
 
 ANSWERED, REFUSED, LOST = "answered", "refused", "lost"

@@ -14,16 +14,16 @@ from typing import Any
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
-from wavetank.model.client.asks import Reconciled, Reconciling
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.machines.commands import Forward, Inspect
 from wavetank.model.machines.forwarding import AT_NODES, Backend, Chain, Forwarding, destination
 from wavetank.model.machines.machine import Machine
 from wavetank.model.program import program
+from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.model.services.endpoints import Endpoints, by_port, local, usable
-from wavetank.model.services.nearness import near
-from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.services.topology_routing import near
 
 KUBE_PROXY = "kube-proxy-"
 """The prefix of a proxy's process name. The node name follows."""

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from ipaddress import ip_address, ip_network
 from typing import Any
 
-from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.untyped_fields import items_of, within
 from wavetank.model.services.cluster_dns import ZONE
-from wavetank.model.services.policy import POD_RANGES, SPECIAL_RANGES
+from wavetank.model.services.network_policy import POD_RANGES, SPECIAL_RANGES
 
 DOMAIN = "cluster.local"
 

@@ -4,7 +4,7 @@ import json
 
 from wavetank.checks.rules import install_order, network_policies, service_calls
 from wavetank.manifests import read_manifests
-from wavetank.manifests.inventory.installation import as_installed
+from wavetank.manifests.inventory.initial_objects import as_installed
 
 
 def obj(api, kind, name, space="shop", annotations=None, **fields):

@@ -4,11 +4,11 @@ import pytest
 
 from tests.checks.upgrade_inputs import node, obj, service, template, workload, write
 from wavetank import check
+from wavetank.checks.custom_resource_findings import restate_for_custom_kinds
 from wavetank.checks.findings import Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.custom_kinds import check_full_surge
 from wavetank.checks.runner import run_static_checks
-from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests import adapters, read_manifests
 from wavetank.manifests.adapters.translation import with_stand_ins

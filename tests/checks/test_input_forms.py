@@ -6,8 +6,8 @@ import pytest
 
 from wavetank.cli import main
 from wavetank.invariants.kube.oracle.cron import every_interval, is_scheduled_at
-from wavetank.model.controllers.cron_job.clock import DAY
 from wavetank.model.controllers.cron_job.schedule import schedule
+from wavetank.model.controllers.cron_job.time_zones import DAY
 
 
 @pytest.mark.parametrize("text", ["@every .5h", "@every 500µs", "@every -1h", "@every 30s1.5m"])

@@ -9,9 +9,10 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.model.assembled.network import NETWORK, NetworkConfig
-from wavetank.model.cluster import calls, traffic
-from wavetank.model.cluster.calls import CallService
-from wavetank.model.services.policy import Denial
+from wavetank.model.cluster import service_calls as calls
+from wavetank.model.cluster import traffic
+from wavetank.model.cluster.service_calls import CallService
+from wavetank.model.services.network_policy import Denial
 
 WEB = app("web", env={"ORDERS_URL": "http://orders"})
 CALL, DNS = "wrong network-policy-blocks-call", "wrong network-policy-blocks-dns"

@@ -25,8 +25,8 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.feasibility.deadline import start_deadline
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.kinds import store_key_of
-from wavetank.model.api.rows import KINDS
 from wavetank.model.assembled.fair_round import fair_round
 from wavetank.search.walks.random_walk import generate_episodes
 

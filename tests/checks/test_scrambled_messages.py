@@ -9,7 +9,7 @@ from tests.checks.whatif import dumps
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import check
 from wavetank.invariants.statements import Statement
-from wavetank.model.apiserver.admission import about
+from wavetank.model.apiserver.admission import attributes as about
 from wavetank.model.apiserver.errors import forbidden
 
 

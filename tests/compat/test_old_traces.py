@@ -13,8 +13,8 @@ from wavetank.core.traces.trace import TRACE_VERSION
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace, trace_name
 from wavetank.invariants.renamed import released_name
 from wavetank.model.api.pod import Container, ResourceRequirements
+from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import Reconcile
 from wavetank.model.frozen_map import FrozenMap
 
 SHIPPED = [path for release in RELEASES for path in sorted((release / "traces").iterdir())]

@@ -236,7 +236,7 @@ change(
         "controllers.garbage_collector:_rewrite",
         "    response: Response = yield Update(obj, entry.resource_version)",
         "    from wavetank.model.api.codec import encode\n"
-        "    from wavetank.model.api.wire import freeze\n"
+        "    from wavetank.model.api.json_mapping import freeze\n"
         "    from wavetank.model.apiserver.requests import Patch\n"
         "    data = encode(obj.metadata)\n"
         '    body = {name: data.get(name) or None for name in ("ownerReferences", "finalizers")}\n'

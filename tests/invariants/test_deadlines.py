@@ -13,8 +13,8 @@ from wavetank.invariants.invariant import declared_invariants
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import CatchUp
 
 FAULTS = {"crash_node": 1, "crash_process": 1, "lose_readiness": 1}
 

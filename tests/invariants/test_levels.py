@@ -26,14 +26,14 @@ from wavetank.model.client import observed
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.work import Reconcile
-from wavetank.model.controllers import pod_garbage
-from wavetank.model.same import once
+from wavetank.model.cluster.process_actions import Reconcile
+from wavetank.model.controllers import pod_gc as pod_garbage
+from wavetank.model.identity_cache import once
 from wavetank.report.focus import Focus
 from wavetank.report.page_data import describe_outcome
 from wavetank.report.terminal import format_counterexample
 from wavetank.search.hunts.budget import Budget
-from wavetank.search.hunts.harm import search_for_harm
+from wavetank.search.hunts.impact_search import search_for_harm
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful.setup import _select_invariants
 

@@ -13,7 +13,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, web_deployment
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Send
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile, Send
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Component, Model, Rule, Transition
 

@@ -8,7 +8,7 @@ import pytest
 
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1

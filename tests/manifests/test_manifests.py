@@ -10,7 +10,7 @@ from tests.paths import ROOT
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests import read_manifests
 from wavetank.manifests.read import read_manifests_text
-from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.api.object_codec import decode_object, encode_object
 
 PORT = (ROOT / "examples/port/harbour.yaml").read_text()
 

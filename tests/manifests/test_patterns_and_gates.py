@@ -10,8 +10,8 @@ from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.gated_fields import feature_gates
 from wavetank.manifests.read import read_manifests_text
+from wavetank.model.api.cron_syntax import not_a_schedule
 from wavetank.model.api.feature_gates import FEATURE_GATES, disabled_gates
-from wavetank.model.api.schedules import not_a_schedule
 from wavetank.model.api.schema.openapi import struct
 from wavetank.model.api.structural.patterns import compile_pattern
 from wavetank.model.controllers.cron_job.schedule import schedule

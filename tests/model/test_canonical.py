@@ -20,7 +20,7 @@ from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import begin
 from wavetank.model.renaming import renamed
-from wavetank.model.sorts import NodeName, ObjectKey, ProcessName, Uid
+from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName, Uid
 
 Berth = NewType("Berth", int)
 Quay = NewType("Quay", Berth)

@@ -12,8 +12,8 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite
+from wavetank.model.cluster.process_actions import Send
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
-from wavetank.model.cluster.work import Send
 
 NAME = "replicaset-controller"
 PODS = "/api/v1/namespaces/default/pods"

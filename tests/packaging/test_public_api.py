@@ -10,7 +10,7 @@ import pytest
 
 import wavetank
 from tests.paths import ROOT
-from wavetank.model.api.rows import ROWS
+from wavetank.model.api.kind_table import ROWS
 
 PUBLIC_MODULES = {"wavetank", "wavetank.stateful", "wavetank.strategies"}
 

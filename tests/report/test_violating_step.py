@@ -5,7 +5,7 @@ from attrs import evolve
 from tests.search.explore.questions import invariant
 from wavetank.core.traces.trace import Trace
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.work import CatchUp, Reconcile, Send
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile, Send
 from wavetank.report.terminal import format_counterexample
 
 CONTROLLER = "deployment-controller"

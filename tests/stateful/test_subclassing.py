@@ -24,7 +24,7 @@ from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.invariants import InvariantViolation
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, NetworkMachine, RaftMachine
 from wavetank.stateful.any_model import machine_for
 

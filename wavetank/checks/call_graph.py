@@ -20,11 +20,11 @@ from wavetank.manifests.inventory.calls import Call, template_pod
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
-from wavetank.model.cluster.calls import CallService
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.service_calls import CallService
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action
 from wavetank.model.machines.forwarding import destination
-from wavetank.model.same import once
 from wavetank.model.services.resolver import search_domains, service_queries
 
 

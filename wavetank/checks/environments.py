@@ -13,7 +13,7 @@ from attrs import evolve
 from wavetank.checks.acceptance import accept_findings, annotated_acceptances
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
-from wavetank.checks.neighbourhood import neighbourhoods_of
+from wavetank.checks.object_dependencies import neighbourhoods_of
 from wavetank.checks.routine_operations import OperationsResult
 from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests, why_not_simulated
 from wavetank.checks.upgrade.plan import plan_upgrade, with_surroundings
@@ -25,7 +25,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.documents import digest_of
-from wavetank.manifests.inventory.installation import node_port_conflicts
+from wavetank.manifests.inventory.initial_objects import node_port_conflicts
 from wavetank.manifests.inventory.kinds import describe_unchecked_input
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedError

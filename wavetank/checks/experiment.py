@@ -20,10 +20,10 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.cluster.traffic import Ask, Browse, url_of
 from wavetank.model.cluster.users import Drain, RollOut
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.forwarding import destination

@@ -14,17 +14,17 @@ from attrs import evolve
 from wavetank.checks.assumptions import ABOUT_CLUSTER, Assumption
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
-from wavetank.checks.neighbourhood import AMBIENT_KINDS
+from wavetank.checks.object_dependencies import AMBIENT_KINDS
 from wavetank.checks.severities import lower_if_routine
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.counterparts import (
+from wavetank.manifests.inventory.generated_secrets import generated_secrets
+from wavetank.manifests.inventory.missing_objects import (
     find_counterpart,
     find_unlisted_file,
     is_own_part,
     namesakes_of,
 )
-from wavetank.manifests.inventory.generated_secrets import generated_secrets
-from wavetank.manifests.inventory.outside_changes import (
+from wavetank.manifests.inventory.out_of_band_changes import (
     has_unread_values,
     is_named_by_tool,
     may_be_added_at_admission,

@@ -30,7 +30,7 @@ from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.rare_wishes import loaded
+from wavetank.model.cluster.rare_user_operations import loaded
 from wavetank.model.cluster.users import Apply
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 

@@ -19,7 +19,7 @@ from wavetank.invariants.statements import (
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
 from wavetank.manifests.located_yaml import Located, SourceLocation
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
 
 STDIN_NAME = "standard input"
 """The ``file`` of a location in standard input."""

@@ -22,10 +22,10 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.kubectl import WORKLOADS
-from wavetank.model.cluster.rare_wishes import SwitchOff
+from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.users import Drain, Scale
 from wavetank.model.interface import Action
-from wavetank.model.sorts import NodeName
+from wavetank.model.semantic_types import NodeName
 
 ZONE_KEY = "topology.kubernetes.io/zone"
 

@@ -41,12 +41,12 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.inventory.demand import PodDemand
-from wavetank.manifests.inventory.installation import without_idle_hooks
+from wavetank.manifests.inventory.initial_objects import without_idle_hooks
 from wavetank.manifests.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 
 MAX_CONFIRMED_PODS = 10_000
 """The number of pods up to which the model's scheduler also confirms a placement."""

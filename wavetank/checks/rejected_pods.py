@@ -13,7 +13,7 @@ from wavetank.invariants.statements import (
     facts_of,
 )
 from wavetank.manifests.inventory.workloads import pod_of
-from wavetank.model.api.carried import within
+from wavetank.model.api.untyped_fields import within
 
 WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"
 

@@ -18,6 +18,7 @@ from attrs import define, evolve, field, frozen
 
 from wavetank.checks.advice import review_findings
 from wavetank.checks.comparison.scope import ChangeScope
+from wavetank.checks.custom_resource_findings import restate_for_custom_kinds
 from wavetank.checks.fault_injection import GRACE_SECONDS, restrict_hunt, run_hunt
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -29,7 +30,7 @@ from wavetank.checks.hunt_options import (
     HuntOptions,
 )
 from wavetank.checks.isolated_trials import plan_trials
-from wavetank.checks.neighbourhood import AMBIENT_KINDS, neighbourhoods_of, only
+from wavetank.checks.object_dependencies import AMBIENT_KINDS, neighbourhoods_of, only
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.partitions import is_large, partition_cluster
@@ -41,7 +42,6 @@ from wavetank.checks.rules.claims import NO_VOLUME
 from wavetank.checks.rules.operations import CHURN, PODS_REJECTED, ROLLOUT_OUTAGE, TIMEOUT
 from wavetank.checks.severities import lower_if_routine
 from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
-from wavetank.checks.stand_ins import restate_for_custom_kinds
 from wavetank.checks.upgrade.plan import Upgrade
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.models import MANIFESTS_WORLD, layer_named
@@ -56,7 +56,7 @@ from wavetank.manifests.inventory.configuration import (
     describe_excess_pods,
     describe_unsimulated_kinds,
 )
-from wavetank.manifests.inventory.installation import as_installed
+from wavetank.manifests.inventory.initial_objects import as_installed
 from wavetank.manifests.inventory.kinds import (
     SIMULATED_KINDS,
     describe_unchecked_input,

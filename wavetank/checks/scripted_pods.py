@@ -17,8 +17,8 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.recovery import calm_round
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of

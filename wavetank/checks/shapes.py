@@ -13,7 +13,7 @@ from typing import Any
 
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.codec import decode
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.kubectl import WORKLOADS

@@ -14,11 +14,11 @@ from attrs import evolve
 
 from wavetank.checks.operations import ZONE_KEY
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
-from wavetank.manifests.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.inventory.placeholders import find_external_dependencies
 from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
 from wavetank.model.api.batch import CronJob, Job, JobSpec
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.selectors import matches

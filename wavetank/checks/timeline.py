@@ -22,7 +22,7 @@ from wavetank.invariants.statements import (
 from wavetank.model.apiserver.requests import patched_fields
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.rare_wishes import SwitchOff
+from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.users import (
     Apply,
     Cordon,

@@ -29,7 +29,7 @@ from wavetank.core.traces.trace_file import save_trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
 from wavetank.search.hunts import DRIVER_NAMES, WALK
-from wavetank.search.hunts.kill_table import (
+from wavetank.search.hunts.detection_benchmark import (
     DetectionCache,
     DetectionResult,
     build_benchmark_request,

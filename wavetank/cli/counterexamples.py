@@ -12,7 +12,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.report.terminal import format_counterexample, replay_command
 
 if TYPE_CHECKING:
-    from wavetank.search.hunts.harm import Harm
+    from wavetank.search.hunts.impact_search import Harm
 
 
 def print_counterexample(

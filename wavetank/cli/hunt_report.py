@@ -40,8 +40,8 @@ from wavetank.report.hunt_summary import (
     hunt_exit_code,
 )
 from wavetank.search.explore.bounds import action_labels
-from wavetank.search.hunts.harm import Harm, search_for_harm
 from wavetank.search.hunts.hunt import HuntResult
+from wavetank.search.hunts.impact_search import Harm, search_for_harm
 
 MAX_LISTED_COMPONENTS = 5
 """With more components than this, ``--coverage`` lists unreached conditions only with ``-v``."""

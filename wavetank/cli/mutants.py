@@ -27,7 +27,7 @@ examples:
   wavetank bench mutants --files model/scheduler --sample 20
   wavetank bench mutants --files 'model/controllers/*' --sample 100 --timeout 60
   wavetank bench mutants --recordings recorded/ --by invariants recordings
-  wavetank bench mutants --files model/controllers/budget.py --by tests
+  wavetank bench mutants --files model/controllers/pdb_status.py --by tests
 
 A mutant is one edit of a comparison, a condition, a constant or a statement. A first pass finds the
 runs and recorded cases that the edit affects, and only those are repeated with the mutant. Results

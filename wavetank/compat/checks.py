@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from wavetank.checks.capacity_shortages import restate_reasons
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.rules import containers, declared, misconfigurations, missing_pods, rollouts
-from wavetank.checks.shortages import restate_reasons
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.runtime_objects import has_named_creator
 

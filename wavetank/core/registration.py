@@ -46,7 +46,7 @@ from wavetank.model.interface import Model, Row, Rule
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.scheduler import scheduler
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 STOCK_CHECKS = invariant_modules("wavetank.invariants.own")
 """Modules with the invariants for any custom controller; loaded when the first one is added."""

@@ -16,7 +16,7 @@ from wavetank.manifests.located_yaml import (
 from wavetank.manifests.resource import Problem, Resource, StandIn
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.manifests.unread import Obstacle, Unread
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.values import frozen

@@ -36,18 +36,18 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.codec import Undecodable
 from wavetank.model.api.conversion import to_kept
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.kind_table import KINDS, Kind
 from wavetank.model.api.kinds import causes_of, defined_kinds
-from wavetank.model.api.objects import Defined, as_stored, decode_object
-from wavetank.model.api.rows import KINDS, Kind
+from wavetank.model.api.object_codec import Defined, as_stored, decode_object
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.structural.patterns import unchecked_values
-from wavetank.model.api.structural.reading import read
+from wavetank.model.api.structural.prune_and_default import read
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.custom import as_defined, custom_causes
-from wavetank.model.apiserver.reading import as_decoded, with_distinct_owners
-from wavetank.model.apiserver.strictness import causes_of_manifest
-from wavetank.model.apiserver.terms import Terms
+from wavetank.model.apiserver.body_decoding import as_decoded, with_distinct_owners
+from wavetank.model.apiserver.custom_resources import as_defined, custom_causes
+from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.strict_validation import causes_of_manifest
 
 ErrorFilter = Callable[[Cause], bool]
 """A predicate that returns True for a validation error that should be tolerated."""

@@ -13,7 +13,7 @@ from attrs import evolve, frozen
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.helm_sources import HelmSources
 from wavetank.manifests.located_yaml import Located, SourceLocation, Warn, parse_documents
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 
 ENCRYPTED = "ENC["
 """How a value starts that SOPS has encrypted."""

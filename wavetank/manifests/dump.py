@@ -41,7 +41,7 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.kinds import causes_of, find_kind
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.api.object_codec import as_stored, decode_object
 from wavetank.model.api.pod import Pod, PodSpec, PodStatus
 from wavetank.model.api.schema import openapi
 from wavetank.model.evolve import evolve

@@ -24,16 +24,16 @@ from wavetank.manifests.field_values import (
     with_value,
 )
 from wavetank.model.api.config import ConfigMap
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.structural.reading import completed_as
-from wavetank.model.api.structural.rules import unlooked
+from wavetank.model.api.structural.cel_validation import unlooked
+from wavetank.model.api.structural.prune_and_default import completed_as
 from wavetank.model.api.structural.schema import NOTHING_SAID, RULES, Node, of_field
-from wavetank.model.api.wire import ABSENT, freeze, thaw
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.custom import custom_causes
-from wavetank.model.apiserver.terms import Terms
+from wavetank.model.apiserver.custom_resources import custom_causes
+from wavetank.model.apiserver.handler_options import Terms
 
 MAX_EDITS = 100
 """Maximum number of edits per object. Every field gets one edit before any gets a second."""

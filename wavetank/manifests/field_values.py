@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field, of_items
-from wavetank.model.api.wire import ABSENT
 
 Path = tuple[str | int, ...]
 """A sequence of field names and list indexes."""

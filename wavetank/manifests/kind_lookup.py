@@ -10,9 +10,9 @@ from wavetank.manifests.documents import string_of
 from wavetank.manifests.located_yaml import Located, SourceLocation
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS
 from wavetank.model.api.causes import nearest
+from wavetank.model.api.kind_table import KINDS, Kind
 from wavetank.model.api.kinds import find_kind
-from wavetank.model.api.objects import Defined
-from wavetank.model.api.rows import KINDS, Kind
+from wavetank.model.api.object_codec import Defined
 
 GROUPS_WITHOUT_DOT = ("", "apps", "autoscaling", "batch", "extensions", "policy")
 """Only built-in API groups lack a dot, because a CRD's group must have one."""

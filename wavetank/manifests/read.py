@@ -37,12 +37,12 @@ from wavetank.manifests.located_yaml import (
 from wavetank.manifests.resource import Resource
 from wavetank.manifests.unread import Unread
 from wavetank.model.api.codec import unread
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quota import LimitRange, ResourceQuota
-from wavetank.model.api.rows import KINDS
 
 _FULLY_READ_CLASSES = (
     *(KINDS[kind].cls for kind in (*DEVICE_KINDS, "NetworkPolicy")),

@@ -15,7 +15,7 @@ from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import Manifests
 from wavetank.manifests.resource import Resource
 from wavetank.model.api.meta import key_of
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 INSTANCE = "app.kubernetes.io/instance"
 

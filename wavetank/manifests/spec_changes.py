@@ -8,13 +8,13 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.custom import custom_causes
-from wavetank.model.apiserver.terms import Terms
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.apiserver.custom_resources import custom_causes
+from wavetank.model.apiserver.handler_options import Terms
 
 SpecChange = tuple[tuple[str, ...], Any]
 """A field path under ``spec`` and a new value for that field."""

@@ -40,8 +40,8 @@ from wavetank.plugin.project import import_project_tests
 from wavetank.plugin.real import confirmation_of
 from wavetank.report.hunt_summary import format_covered, format_hunt_summary
 from wavetank.report.terminal import STALE_TRACE_ADVICE, format_counterexample, replay_command
-from wavetank.search.hunts.harm import INTERRUPT, SUBFOLDER, search_for_harm
 from wavetank.search.hunts.hunt import HuntResult
+from wavetank.search.hunts.impact_search import INTERRUPT, SUBFOLDER, search_for_harm
 from wavetank.search.hunts.request import HuntRequest
 
 _DRIVER_TEXT = {

@@ -7,9 +7,9 @@ from itertools import groupby
 
 from wavetank.core.scene import Fate
 from wavetank.invariants.plurals import format_count
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Send
 from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Receive, Send
 from wavetank.report.focus import Focus
 from wavetank.report.step_text import describe_calm_phase, truncate_line
 from wavetank.report.timeline import describe_event

@@ -19,9 +19,9 @@ from wavetank.core.runs.shrink import shrink
 from wavetank.core.support.deprecation import warn_deprecated
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action, Model, Row
 from wavetank.model.keyword_aliases import keyword_aliases
-from wavetank.model.same import once
 from wavetank.plugin.hypothesis_backend import register
 from wavetank.search.walks.corpus import read_corpus, sequences_for
 from wavetank.search.walks.pool import RunPool

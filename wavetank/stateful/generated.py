@@ -29,7 +29,7 @@ from wavetank.model.interface import Action
 from wavetank.search.generation.choices import Recipe
 from wavetank.search.generation.clusters import Cluster, build_cluster
 from wavetank.search.generation.strategies import generated_clusters
-from wavetank.search.scenarios.phrases import PhraseWriter
+from wavetank.search.scenarios.command_sequences import PhraseWriter
 from wavetank.search.scenarios.player import Player
 from wavetank.search.scenarios.search import Outcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds

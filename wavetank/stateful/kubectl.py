@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.deadlines.repairs import plane_of
-from wavetank.manifests.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.requests import Evict, Get, Response
@@ -215,7 +215,7 @@ def _errors_ahead(run: Run[Any]) -> list[Response]:
     if plane is run.world or not plane.processes[KUBECTL].running:
         return []
     from wavetank.model.assembled.full import WorkOff
-    from wavetank.model.etcd.quiet import Replicate  # slow to import
+    from wavetank.model.etcd.quiescence import Replicate  # slow to import
 
     state, errors = run.world, list[Response]()
     for action in (Replicate(), WorkOff(KUBECTL)):

@@ -16,7 +16,7 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.containers import OfPod
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 from wavetank.stateful.argument_shrinking import shrink_arguments

@@ -19,8 +19,8 @@ from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action
-from wavetank.model.same import once
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.kubectl import Kubectl
 from wavetank.stateful.machine_traces import in_hypothesis_test

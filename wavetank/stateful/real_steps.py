@@ -25,7 +25,7 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import CrashNode, CutNode
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.digest import digester
 from wavetank.model.interface import Action, Row
 from wavetank.search.timelines.playback import disturb, play_out

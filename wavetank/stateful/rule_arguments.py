@@ -33,7 +33,7 @@ import attrs
 from wavetank.core.extensions import module_name_for
 from wavetank.core.support.deprecation import present_location
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.plain_classes import CACHED_HASH
 from wavetank.model.stored_names import stored_qualified_name

@@ -36,7 +36,7 @@ from wavetank.invariants.renamed import present_name
 from wavetank.manifests.inventory.configuration import load_manifest_world
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Row
-from wavetank.search.timelines.subject import claims_checker
+from wavetank.search.timelines.target import claims_checker
 from wavetank.stateful.selection import select_user_invariants
 
 GENERATED_MODELS = ("kube", "full")

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from hypothesis.control import current_build_context
 from hypothesis.errors import HypothesisException
 
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 from wavetank.stateful.overhead import skip_own_constants
 
 MAX_EXAMPLES = 12

@@ -26,7 +26,7 @@ from wavetank.model.interface import Action
 from wavetank.search.timelines.disturbances import disturbing_rules
 from wavetank.search.timelines.playback import play
 from wavetank.search.timelines.search import MAX_CALLS_PER_RULE, MAX_OPENINGS, TimelineSearch
-from wavetank.search.timelines.subject import Picks, Subject
+from wavetank.search.timelines.target import Picks, Subject
 from wavetank.search.timelines.timeline import RuleChoice, Timeline
 from wavetank.stateful.overhead import forget_targets, untimed
 from wavetank.stateful.scenario_draws import Draw, read_text, write_text

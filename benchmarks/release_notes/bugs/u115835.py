@@ -13,13 +13,13 @@ DEFECT = Defect(
     faults="a preStop hook, and a container that is slow to stop",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "stop",
             "max(grace, hook + LEFT_AFTER_HOOK)",
             "hook + max(grace, LEFT_AFTER_HOOK)",
         ),
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "stop",
             "yield StopContainer(uid, run.name, max(0, ends - now), deadline - now, now)",
             (

@@ -13,19 +13,19 @@ DEFECT = Defect(
     faults="a daemon pod succeeds, or a finalizer holds it after its deletion",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "by_node",
             " and not (is_terminal(pod) and is_deleting(pod))",
             "",
         ),
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "to_place",
             "if not is_terminal(pod)]",
             'if pod.status.phase != "Failed"]',
         ),
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "to_place",
             "if is_terminal(pod)]",
             'if pod.status.phase == "Failed"]',

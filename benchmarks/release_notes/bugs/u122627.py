@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="another pod is bound or relabelled, which evens out the skew",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.hints",
+            "wavetank.model.scheduler.queueing_hints",
             "spread_changes",
             "    own = pod.spec.topology_spread_constraints\n",
             (

@@ -32,7 +32,7 @@ DEFECT = Defect(
             "    memory: Memory = yield Recall()",
             (
                 "            from wavetank.model.machines.commands import Inspect, Note\n"
-                "            from wavetank.model.machines.life import told_to_stop\n"
+                "            from wavetank.model.machines.container_timeline import told_to_stop\n"
                 "\n"
                 "            evicted = (yield Inspect()).pods[uid]\n"
                 "            grace = pods[uid].spec.termination_grace_period_seconds\n"

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a repeated apply whose change is undone by defaulting or admission",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
+            "wavetank.model.apiserver.updates",
             "_written",
             "same_but_for_times(stored, changed)",
             "not terms.row and same_but_for_times(stored, changed)",

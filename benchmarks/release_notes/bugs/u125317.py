@@ -28,7 +28,7 @@ DEFECT = Defect(
             ),
         ),
         SourceEdit(
-            "wavetank.model.apiserver.change",
+            "wavetank.model.apiserver.updates",
             "_written",
             "same_but_for_times(stored, changed)",
             'terms.manager != "compares-times" and same_but_for_times(stored, changed)',

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="the containers of a pod finish",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.reporting",
+            "wavetank.model.kubelet.status_manager",
             "report",
             "    if not gates_of(pod):\n",
             (

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a pod with two sidecars is deleted while it initializes",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "next_to_stop",
             "    return [run for run in running",
             (

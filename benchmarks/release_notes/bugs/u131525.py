@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="an onPodConditions pattern without status in a CronJob",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.reading",
+            "wavetank.model.apiserver.body_decoding",
             "read_object",
             ("    try:\n        obj = decode_object("),
             (

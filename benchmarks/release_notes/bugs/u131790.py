@@ -23,7 +23,7 @@ DEFECT = Defect(
             ),
         ),
         SourceEdit(
-            "wavetank.model.apiserver.strictness",
+            "wavetank.model.apiserver.strict_validation",
             "causes_of_sent",
             "yield from asked_of_clients(",
             (

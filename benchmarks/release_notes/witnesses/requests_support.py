@@ -3,11 +3,11 @@
 import json
 
 from tests.core.defects.upstream.batch_support import Run, manifest, pod, service
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.apiserver.http import HttpRequest
 from wavetank.model.assembled.kube import KUBE, kube_layer
 from wavetank.model.cluster.config import KubeConfig, example_node
-from wavetank.model.cluster.work import Receive
+from wavetank.model.cluster.process_actions import Receive
 from wavetank.model.controllers.endpoint_mirroring import ENDPOINT_MIRRORING
 from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 

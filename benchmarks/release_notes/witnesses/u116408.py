@@ -1,7 +1,7 @@
 """A pod requests only memory, and the node's CPU is overcommitted."""
 
 from tests.core.defects.upstream.batch_support import Run, pod
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 
 
 def harm() -> str | None:

@@ -1,7 +1,7 @@
 """A mirror pod is marked Failed while its node reboots."""
 
 from tests.core.defects.upstream.batch_support import Run, pod
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.failures import CrashNode

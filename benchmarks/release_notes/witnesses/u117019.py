@@ -4,8 +4,8 @@ from tests.core.defects.upstream.batch_support import Run, pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.containers import StopContainer
 from wavetank.model.cluster.failures import Crash
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import CatchUp, Reconcile
 
 
 def harm() -> str | None:

@@ -4,9 +4,9 @@ from benchmarks.release_notes.witnesses.requests_support import CustomRun, deliv
 from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.refusal import never
+from wavetank.model.scheduler.rejection import never
 from wavetank.model.scheduler.scheduler import scheduler
 
 

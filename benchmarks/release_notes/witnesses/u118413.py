@@ -2,8 +2,8 @@
 
 from tests.core.defects.upstream.batch_support import Run, job
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import CatchUp
 
 
 def harm() -> str | None:

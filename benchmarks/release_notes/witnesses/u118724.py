@@ -2,7 +2,7 @@
 
 from tests.core.defects.upstream.batch_support import Run, cron_job
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 
 
 def harm() -> str | None:

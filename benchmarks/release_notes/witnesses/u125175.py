@@ -4,7 +4,7 @@ from benchmarks.release_notes.witnesses.requests_support import deliver_events
 from tests.core.defects.upstream.batch_support import Run, job
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.model.cluster.work import CatchUp, Reconcile
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
 
 
 def harm() -> str | None:

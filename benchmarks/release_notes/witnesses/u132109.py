@@ -2,8 +2,8 @@
 
 from benchmarks.release_notes.witnesses.requests_support import deliver_events
 from tests.core.defects.upstream.batch_support import Run, job
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply, DeleteObject
-from wavetank.model.cluster.work import CatchUp
 
 
 def harm() -> str | None:

@@ -2,8 +2,8 @@
 
 from benchmarks.release_notes.witnesses.requests_support import deliver_events
 from tests.core.defects.upstream.batch_support import Run, manifest, pod
+from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.cluster.users import Apply, DeletePod
-from wavetank.model.cluster.work import Reconcile
 
 
 def harm() -> str | None:

@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.topics import Only
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration
 from wavetank.model.apiserver.requests import Patch
 from wavetank.model.client.observed import Answered

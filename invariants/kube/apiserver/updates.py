@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.field_changes import (
     forbidden_changes,
 )
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Bind, Patch, Update, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane

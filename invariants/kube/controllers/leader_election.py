@@ -9,15 +9,13 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.model.api.coordination import Lease, LeaseSpec
-from wavetank.model.client.candidacy import (
-    LEADER_LEASES,
-)
-from wavetank.model.cluster.cast import component_of
+from wavetank.model.client.election_state import LEADER_LEASES
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 def _lease_change(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:

@@ -22,12 +22,12 @@ from wavetank.invariants.triggers import about
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.apiserver.requests import Create, Get, List, Request, Update, target_of
 from wavetank.model.client.observed import Answered
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 

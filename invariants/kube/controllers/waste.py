@@ -22,13 +22,13 @@ from wavetank.invariants.kube.oracle.state import is_status_write, no_state
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 REPEATS = 3

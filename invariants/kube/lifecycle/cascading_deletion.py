@@ -22,8 +22,8 @@ from wavetank.invariants.kube.oracle.owner_references import (
 from wavetank.invariants.kube.oracle.public_facts import has_process, watched_streams
 from wavetank.invariants.kube.oracle.state import has_real_components
 from wavetank.invariants.topics import Only
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import Delete, Update
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent

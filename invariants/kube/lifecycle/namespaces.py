@@ -28,7 +28,7 @@ from wavetank.model.apiserver.requests import Finalize
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 FINALIZER = "kubernetes"
 

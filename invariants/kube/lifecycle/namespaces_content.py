@@ -17,9 +17,9 @@ from wavetank.invariants.kube.oracle.state import (
 )
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 

@@ -34,7 +34,7 @@ from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSli
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 EndpointCounts = Counter[tuple[str, str, EndpointConditions]]
 """A multiset of endpoints: (pod UID, address, conditions)."""

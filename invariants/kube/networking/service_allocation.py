@@ -21,13 +21,13 @@ from wavetank.invariants.kube.oracle.state import updated_objects
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS, PORTS, RangeAllocation
+from wavetank.model.apiserver.range_allocator import ADDRESSES, NETWORKS, PORTS, RangeAllocation
 from wavetank.model.apiserver.requests import Patch
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MAX_CREATE_SECONDS = 180
 """The longest creation of a Service that is safe. (A request times out after 60 seconds.)

@@ -16,7 +16,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 DATABASE_OPERATOR = ProcessName("database-operator")
 DATABASE_KIND = "Database.example.com"

@@ -9,11 +9,11 @@ from __future__ import annotations
 from wavetank.invariants.feasibility.problem import requests_of
 from wavetank.invariants.kube.oracle.limit_ranges import within_limit_ranges
 from wavetank.invariants.kube.oracle.pod_security import is_rejected_in
-from wavetank.model.api.carried import items_of
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.runtime_class import RuntimeClass
+from wavetank.model.api.untyped_fields import items_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 

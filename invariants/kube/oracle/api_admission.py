@@ -19,8 +19,8 @@ from wavetank.invariants.kube.oracle.quotas import (
     usage_increase,
 )
 from wavetank.model.api.codec import decode
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.pod import PodSpec
-from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.cluster import ControlPlane
 
 

@@ -42,13 +42,13 @@ from wavetank.invariants.kube.oracle.api_patches import (
 from wavetank.invariants.kube.oracle.api_updates import update_errors
 from wavetank.invariants.kube.oracle.api_validation import object_errors
 from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import json_value
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.schema.openapi import struct
-from wavetank.model.api.wire import thaw
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 _BUILT_IN_NAMESPACES = ("", "default", "kube-system")
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"

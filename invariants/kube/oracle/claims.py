@@ -11,10 +11,10 @@ from typing import Any
 from wavetank.invariants.selection import matches_node_affinity, selector_matches
 from wavetank.model.api.affinity import NodeSelector
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.wire import thaw
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.values import frozen

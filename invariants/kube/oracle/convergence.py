@@ -13,7 +13,7 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 SECONDS_PER_ROUND = 10
 """Seconds that pass in one round of the fair schedule. See :mod:`model.cluster.calm`."""

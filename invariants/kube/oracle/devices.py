@@ -10,13 +10,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.selection import matches_node_affinity
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import Rest, thaw
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import NodeSelectorTerm
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.cluster.cluster import ControlPlane
 
 CLAIM, CLASS, SLICE = "ResourceClaim", "DeviceClass", "ResourceSlice"

@@ -23,10 +23,10 @@ from wavetank.invariants.selection import (
 )
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, Taint
-from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
 
 UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")

@@ -36,9 +36,9 @@ from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Answered, Notified
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.sorts import ProcessName
+from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.semantic_types import ProcessName
 
 MissedKeys = frozenset[tuple[str, str]]
 """Pairs of a controller, or of a mark's first part, and a work queue key."""

@@ -48,7 +48,7 @@ from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 _PRIMARY_KINDS = {
     DAEMON_SET_CONTROLLER: "DaemonSet",

@@ -6,7 +6,7 @@ is detected.
 
 from __future__ import annotations
 
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 SCHEDULER_PROCESS = ProcessName("scheduler")
 KUBELET_PREFIX = "kubelet-"

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Container, Iterable
 from typing import Any
 
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import OwnerReference, is_deleting
-from wavetank.model.api.rows import KINDS
 
 FOREGROUND_FINALIZER = "foregroundDeletion"
 ORPHAN_FINALIZER = "orphan"

@@ -22,9 +22,9 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
-from wavetank.model.api.carried import within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, PodSpec
+from wavetank.model.api.untyped_fields import within
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 

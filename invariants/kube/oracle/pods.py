@@ -14,7 +14,7 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
 
 
 def is_terminal(pod: Pod) -> bool:

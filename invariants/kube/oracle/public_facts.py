@@ -19,7 +19,7 @@ from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.kubectl import Drained
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName, ProcessName
 
 REQUESTS_AND_WRITES = public_fact((Asked, ApiEvent))
 """A value for ``sees=``. Of an ``Asked``, only ``process`` and ``request`` are public."""

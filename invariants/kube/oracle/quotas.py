@@ -16,7 +16,7 @@ from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 QUOTA_CONTROLLER = ProcessName("resourcequota-controller")
 

@@ -10,11 +10,11 @@ from typing import Any
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.json_mapping import Json, freeze
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
-from wavetank.model.api.wire import Json, freeze
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
 
 
 def holds_template(revision: ControllerRevision, owner: DaemonSet | StatefulSet) -> bool:

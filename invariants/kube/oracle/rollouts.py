@@ -13,7 +13,7 @@ from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
 from wavetank.model.values import frozen
 
 TEMPLATE_HASH_LABEL = "pod-template-hash"

@@ -19,7 +19,7 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.faults import INDIRECT
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 stored = attrgetter("store")
 """The state that etcd has applied."""

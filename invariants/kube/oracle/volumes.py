@@ -32,7 +32,7 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 _DISK_ID_FIELDS = {
     "awsElasticBlockStore": ("volumeID",),

@@ -18,7 +18,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Evict, Get
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.sorts import NodeName
+from wavetank.model.semantic_types import NodeName
 
 
 def _pods_on(plane: ControlPlane, node: str) -> list[Pod]:

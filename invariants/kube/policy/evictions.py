@@ -22,7 +22,7 @@ from wavetank.model.apiserver.requests import Evict
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.work import ReceiveAnswer
+from wavetank.model.cluster.process_actions import ReceiveAnswer
 from wavetank.model.interface import Action
 
 FREE, CHARGED, DENIED = "allowed without a charge", "charged to its budget", "denied"

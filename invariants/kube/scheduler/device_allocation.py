@@ -20,10 +20,10 @@ from wavetank.invariants.kube.oracle.public_facts import delivered_objects, is_u
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes, is_scheduler
 from wavetank.invariants.kube.scheduler.placement import pods_created_with_node_name
 from wavetank.invariants.step_diff import depends_on
-from wavetank.model.api.carried import text_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.untyped_fields import text_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.evolve import evolve

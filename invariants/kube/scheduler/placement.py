@@ -58,8 +58,8 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import recent
 from wavetank.model.interface import Action
-from wavetank.model.same import recent
 
 
 @eventually(

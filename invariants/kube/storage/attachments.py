@@ -18,10 +18,10 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import machines, stored
 from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
 from wavetank.invariants.triggers import about, trigger
-from wavetank.model.api.attachment import NOT_ATTACHED
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.api.volume_attachment import NOT_ATTACHED
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.machines.machine import Machine

@@ -22,7 +22,7 @@ from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import Entry, Log
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node, Role, Stable
-from wavetank.model.sorts import Index
+from wavetank.model.semantic_types import Index
 
 
 def start(group: RaftGroup) -> Values:

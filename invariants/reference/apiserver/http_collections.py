@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.api_writes import Exchange, exchange_of
 from wavetank.invariants.kube.oracle.state import has_http_requests
 from wavetank.invariants.reference.apiserver.http_writes import CONCEPTS, Observed
 from wavetank.model.api.kinds import store_prefix
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action

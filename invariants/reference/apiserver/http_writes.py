@@ -34,11 +34,11 @@ from wavetank.invariants.kube.oracle.api_writes import (
     node_ports,
 )
 from wavetank.invariants.kube.oracle.state import has_http_requests
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import json_value
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.schema.openapi import Field, struct
-from wavetank.model.api.wire import thaw
-from wavetank.model.apiserver.ranges import ADDRESSES, NETWORKS
+from wavetank.model.apiserver.range_allocator import ADDRESSES, NETWORKS
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action

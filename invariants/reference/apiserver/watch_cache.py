@@ -26,7 +26,7 @@ from wavetank.model.cluster.stalls import STALL
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 REGISTRY_PREFIX = "/registry/"

@@ -12,7 +12,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.reference.oracle.state import informers
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
-from wavetank.model.cluster.work import Receive
+from wavetank.model.cluster.process_actions import Receive
 from wavetank.model.interface import Action
 
 

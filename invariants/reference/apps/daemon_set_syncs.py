@@ -46,8 +46,8 @@ from wavetank.model.client.observed import Asked, Notified, ReconcileBegan, Reco
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action
-from wavetank.model.same import once
 from wavetank.model.values import frozen
 
 BURST = 250

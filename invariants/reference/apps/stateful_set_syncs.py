@@ -39,10 +39,10 @@ from wavetank.invariants.reference.oracle.set_syncs import (
 )
 from wavetank.model.api.codec import decode
 from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.json_mapping import Json, thaw
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.wire import Json, thaw
 from wavetank.model.apiserver.requests import Create, Delete, Update
 from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.evolve import evolve

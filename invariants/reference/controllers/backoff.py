@@ -17,7 +17,7 @@ from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRa
 from wavetank.model.client.process import Running
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 MAX_ATTEMPTS = 5

@@ -10,7 +10,7 @@ from wavetank.invariants.kube.oracle.api_objects import at
 from wavetank.invariants.kube.oracle.state import has_http_requests
 from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.assembled.kube import ONLY_FOR_CLIENTS
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane

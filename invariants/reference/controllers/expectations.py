@@ -23,7 +23,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 CONTROLLERS_WITH_EXPECTATIONS = ("replicaset-controller", "daemonset-controller", "job-controller")
 """The controllers that create pods and then wait until their cache shows them."""

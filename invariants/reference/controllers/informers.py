@@ -24,9 +24,9 @@ from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.work import Relist
+from wavetank.model.cluster.process_actions import Relist
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @transition(

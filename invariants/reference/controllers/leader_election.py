@@ -17,7 +17,7 @@ from wavetank.invariants.reference.oracle.state import processes
 from wavetank.invariants.triggers import Fired, about, trigger
 from wavetank.model.api.coordination import Lease
 from wavetank.model.apiserver.requests import Get
-from wavetank.model.client.candidacy import (
+from wavetank.model.client.election_state import (
     ELECTION,
     LEADER_LEASES,
     LEASE_DURATION,
@@ -26,13 +26,13 @@ from wavetank.model.client.candidacy import (
     Candidacy,
 )
 from wavetank.model.client.observed import Answered, Asked, OfElection
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.cluster.leadership import MISS_DEADLINE, candidates, elects, leaders
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 MAX_SAFE_RESPONSE_DELAY = LEASE_DURATION - RENEW_DEADLINE - RETRY_PERIOD

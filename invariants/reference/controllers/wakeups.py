@@ -44,7 +44,7 @@ from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 CHECK_INTERVAL = 30
 """Seconds between two checks of all keys."""

@@ -22,8 +22,8 @@ from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Asked
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 

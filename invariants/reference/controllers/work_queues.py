@@ -25,7 +25,7 @@ from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, R
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 CHECKED_CONTROLLERS = (

@@ -36,7 +36,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodRejected, PodStarted
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 OUT_OF_RESOURCE_PREFIX = "OutOf"
 """Prefix of the rejection reasons for insufficient resources, such as ``OutOfcpu``."""

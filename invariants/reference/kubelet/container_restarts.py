@@ -34,7 +34,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 INITIAL_BACKOFF, MAX_BACKOFF, BACKOFF_RESET = 10, 300, 600
 """The first delay, the longest delay, and the run time that resets the backoff, in seconds."""

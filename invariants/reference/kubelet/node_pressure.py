@@ -29,7 +29,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName, ProcessName
 
 HEARTBEAT = "heartbeat"
 PRESSURE_CONDITIONS = {"MemoryPressure": "memory", "DiskPressure": "ephemeral-storage"}

@@ -39,7 +39,7 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 LEASE_RENEW_INTERVAL = 10
 

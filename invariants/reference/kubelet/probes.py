@@ -32,7 +32,7 @@ from wavetank.model.cluster.containers import BecomeReady
 from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @transition(

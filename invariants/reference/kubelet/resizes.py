@@ -14,7 +14,7 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.resizes import pending_resize_reason, reserved_spec
 from wavetank.model.api.pod import Pod, PodSpec
-from wavetank.model.api.pod_sizes import Sizes
+from wavetank.model.api.resize_resources import Sizes
 from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action

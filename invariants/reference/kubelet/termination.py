@@ -39,7 +39,7 @@ from wavetank.model.interface import Action
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodStopped
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @transition("kube", source="Pod Lifecycle: Termination of Pods", sees=(PodStopped,))

@@ -21,7 +21,7 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.stored_names import stored_name
 
 

@@ -13,10 +13,10 @@ from wavetank.invariants.kube.lifecycle.namespaces import FINALIZER
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER
 from wavetank.invariants.kube.oracle.state import all_objects, runs_controllers
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.requests import List
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane

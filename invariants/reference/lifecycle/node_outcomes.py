@@ -21,7 +21,7 @@ from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 LEASE_RENEWAL_SECONDS = 10
 """Seconds between two renewals of a node's Lease."""

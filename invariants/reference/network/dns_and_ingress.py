@@ -19,8 +19,8 @@ from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.outcome import Requested, Resolved
-from wavetank.model.sorts import ProcessName
 
 DNS_PROCESS, INGRESSES = ProcessName("cluster-dns"), ProcessName("ingress-controller")
 

@@ -30,7 +30,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 
 @history(

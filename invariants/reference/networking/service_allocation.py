@@ -17,7 +17,7 @@ from wavetank.invariants.kube.networking.service_allocation import (
     allocated_values,
     allocations_of,
 )
-from wavetank.model.apiserver.ranges import PORTS, RangeAllocation
+from wavetank.model.apiserver.range_allocator import PORTS, RangeAllocation
 from wavetank.model.apiserver.requests import Get, List, Update
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane

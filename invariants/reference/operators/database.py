@@ -25,7 +25,7 @@ from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.stalls import STALL
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 
 @history(

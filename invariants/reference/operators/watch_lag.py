@@ -24,7 +24,7 @@ from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.sorts import Moment, Uid
+from wavetank.model.semantic_types import Moment, Uid
 
 WATCH_LAG_ISSUE = "kubernetes/kubernetes issue 130767"
 

@@ -10,7 +10,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName, ProcessName
 
 
 def cached_pod_of(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Pod | None:

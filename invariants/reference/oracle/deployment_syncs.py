@@ -19,7 +19,7 @@ from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.client.view import View
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 from wavetank.model.values import frozen
 
 REVISION_ANNOTATION = "deployment.kubernetes.io/revision"

@@ -6,7 +6,7 @@ from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events
 from wavetank.model.api.service import EndpointSlice
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 def _is_catching_up(plane: ControlPlane, name: ProcessName) -> bool:

@@ -31,7 +31,7 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response, Update, UpdateStatus
 from wavetank.model.client.observed import ReconcileRan
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 EXPECTATIONS_TIMEOUT = 300
 """Seconds after which the controller stops waiting to observe the pods that it has created."""

@@ -22,10 +22,10 @@ from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRa
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.identity_cache import once
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.same import once
-from wavetank.model.sorts import Moment, ProcessName
+from wavetank.model.semantic_types import Moment, ProcessName
 from wavetank.model.values import frozen
 
 SyncStart = tuple[str, str, int]

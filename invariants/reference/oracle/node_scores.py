@@ -29,7 +29,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, TopologySpreadConstraint
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import recent
+from wavetank.model.identity_cache import recent
 
 MIB = 2**20
 HOSTNAME_LABEL = "kubernetes.io/hostname"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 def view_of_writer(before: ControlPlane, seen: ApiEvent) -> View | None:

@@ -33,7 +33,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 MAX_CHECKED_NODES = 16
 """The largest cluster in which invariants evaluate every node after every event."""

@@ -22,18 +22,18 @@ from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
+from wavetank.model.api.json_mapping import Json, freeze
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
-from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update, target_of
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once, recent
-from wavetank.model.sorts import ProcessName
+from wavetank.model.identity_cache import once, recent
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 REVISION = ControllerRevision.kind

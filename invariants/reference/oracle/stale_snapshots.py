@@ -20,7 +20,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 def _resource_demands(pod: Pod) -> Hashable:

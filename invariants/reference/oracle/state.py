@@ -9,7 +9,7 @@ from typing import Any
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 processes = attrgetter("processes")
 """The processes, by name."""

@@ -23,8 +23,8 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 

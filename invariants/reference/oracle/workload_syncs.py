@@ -16,7 +16,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Get, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 from wavetank.model.values import frozen
 
 

@@ -37,7 +37,7 @@ from wavetank.model.apiserver.requests import Create, Patch, Update, target_of
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.work import ReceiveAnswer
+from wavetank.model.cluster.process_actions import ReceiveAnswer
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action

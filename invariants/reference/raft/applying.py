@@ -20,7 +20,7 @@ from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 _WAIT_FOR_DISK_TYPES = (
     Type.APP_RESP,

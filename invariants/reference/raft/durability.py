@@ -21,7 +21,7 @@ from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.log import data_size, payload_size
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import Role
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 
 @always("raft", source="etcd-io/raft tracker/progress.go", reads=members_of)

@@ -17,7 +17,7 @@ from wavetank.model.interface import Action
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, Configuration, Transition
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.node import NONE, Role
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 
 @always(

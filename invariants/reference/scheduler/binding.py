@@ -24,7 +24,7 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.interface import Action
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 _schedulers = processes_where(is_scheduler)
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
-from wavetank.model.api.struct_rules import StructRule
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.struct_validation import StructRule
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 
 Causes = Iterator[Cause]
 

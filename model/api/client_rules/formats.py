@@ -7,13 +7,13 @@ from collections.abc import Callable, Mapping
 from ipaddress import ip_interface
 from typing import Any
 
-from wavetank.model.api import names
-from wavetank.model.api.carried import text_of, within
+from wavetank.model.api import name_formats as names
 from wavetank.model.api.container_validation import resource_is_good
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.label_validation import labels_are_good
-from wavetank.model.api.struct_rules import struct_is_good
+from wavetank.model.api.struct_validation import struct_is_good
+from wavetank.model.api.untyped_fields import text_of, within
 from wavetank.model.api.validation import annotations_are_good, path_segment_name
-from wavetank.model.api.wire import Rest
 from wavetank.model.frozen_map import FrozenMap
 
 Format = Callable[[Any], str | None]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import (
     DUPLICATE,
     FORBIDDEN,
@@ -18,14 +17,15 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.codec import decode, filled
 from wavetank.model.api.container_validation import resource_is_good
 from wavetank.model.api.defaults import pod_spec
+from wavetank.model.api.json_mapping import NOTHING, Rest, freeze, thaw
 from wavetank.model.api.label_validation import among
 from wavetank.model.api.pod import PodSpec, PodTemplate
 from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.pod_validation import template_is_good
 from wavetank.model.api.quantity import NotAQuantity, canonical, parse_quantity
 from wavetank.model.api.storage_validation import claim_template
-from wavetank.model.api.struct_rules import MISSING, StructRule
-from wavetank.model.api.wire import NOTHING, Rest, freeze, thaw
+from wavetank.model.api.struct_validation import MISSING, StructRule
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]

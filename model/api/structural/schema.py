@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.custom import CustomResourceDefinition, CustomResourceVersion
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.custom_resources import CustomResourceDefinition, CustomResourceVersion
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.values import frozen
 
 Node = Mapping[str, Any]

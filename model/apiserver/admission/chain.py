@@ -11,27 +11,24 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Mapping
 from typing import Any
 
-from wavetank.model.api.access import GROUP as RBAC_GROUP
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import ObjectMeta, names_in_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.rbac import GROUP as RBAC_GROUP
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.admission import config, pod_security
-from wavetank.model.apiserver.admission.about import CREATE, DELETE, RESIZE, UPDATE, About
-from wavetank.model.apiserver.admission.accounts import with_account
+from wavetank.model.apiserver.admission.attributes import CREATE, DELETE, RESIZE, UPDATE, About
 from wavetank.model.apiserver.admission.default_classes import (
     with_ingress_class,
     with_storage_class,
 )
-from wavetank.model.apiserver.admission.growing_claims import may_grow
-from wavetank.model.apiserver.admission.hook_calls import changed_by_hooks, refused_by_hooks
 from wavetank.model.apiserver.admission.lifecycle import ending_definition, namespace_refuses
-from wavetank.model.apiserver.admission.limits import with_default_limits, within_limits
-from wavetank.model.apiserver.admission.new_nodes import with_taint
+from wavetank.model.apiserver.admission.limit_ranger import with_default_limits, within_limits
+from wavetank.model.apiserver.admission.node_taint import with_taint
 from wavetank.model.apiserver.admission.pod_volumes import (
     with_account_and_token,
     with_ephemeral_claims,
@@ -41,15 +38,18 @@ from wavetank.model.apiserver.admission.priority import (
     with_priority,
     with_same_priority,
 )
+from wavetank.model.apiserver.admission.pvc_resize import may_grow
 from wavetank.model.apiserver.admission.quota import within_quota
-from wavetank.model.apiserver.admission.runtimes import with_runtime
-from wavetank.model.apiserver.admission.size import too_large
+from wavetank.model.apiserver.admission.runtime_class import with_runtime
+from wavetank.model.apiserver.admission.service_account import with_account
 from wavetank.model.apiserver.admission.storage_in_use import with_protection
 from wavetank.model.apiserver.admission.tolerations import with_tolerations
-from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.apiserver.admission.webhook_dispatch import changed_by_hooks, refused_by_hooks
+from wavetank.model.apiserver.admission.workload_size import too_large
+from wavetank.model.apiserver.effects import Part, SomeFromCache
 from wavetank.model.apiserver.errors import invalid
+from wavetank.model.apiserver.handler_options import Terms
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.transaction import Prepared
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
@@ -158,7 +158,7 @@ def refused(about: About, terms: Terms) -> Part:
     if rejection is None and is_definition and config.RULE_COMPILATION in plugins:
         rejection = _uncompiled_rules(about)
     if rejection is None and (yield from _has_policies(terms)):
-        from wavetank.model.apiserver.admission.policies import refused_by_policies
+        from wavetank.model.apiserver.admission.validating_policy import refused_by_policies
 
         rejection = yield from refused_by_policies(about, terms)
     if rejection is None and config.VALIDATING in plugins:
@@ -170,7 +170,7 @@ def refused(about: About, terms: Terms) -> Part:
 
 def _uncompiled_rules(about: About) -> Response | None:
     """Return the rejection of a definition whose new CEL rules do not compile, or None."""
-    from wavetank.model.api.structural.rule_checking import rule_errors
+    from wavetank.model.api.structural.cel_compilation import rule_errors
 
     if about.old is not None and about.old.spec.versions == about.obj.spec.versions:
         return None
@@ -190,7 +190,7 @@ def admission_warnings(about: About, terms: Terms) -> Part:
     warnings = yield from pod_security.security_warnings(about, terms)
     if not (yield from _has_policies(terms)):
         return warnings
-    from wavetank.model.apiserver.admission.policies import policy_warnings
+    from wavetank.model.apiserver.admission.validating_policy import policy_warnings
 
     return (*warnings, *(yield from policy_warnings(evolve(about, defined=terms.row), terms)))
 

@@ -11,8 +11,8 @@ from collections.abc import Iterable
 
 from wavetank.model.api.causes import nearest
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
-from wavetank.model.api.structural.rules import Rules
-from wavetank.model.apiserver.admission.behaviour import Answers, Down, Webhook
+from wavetank.model.api.structural.cel_validation import Rules
+from wavetank.model.apiserver.admission.simulated_webhooks import Answers, Down, Webhook
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
@@ -37,7 +37,7 @@ POLICY_KIND, POLICY_BINDING_KIND = POLICY, f"{POLICY}Binding"
 ACCOUNT_TOKEN = "ServiceAccountToken"
 EPHEMERAL_CLAIMS = "EphemeralClaims"
 RULE_COMPILATION = "RuleCompilation"
-"""These three steps and ``POLICY`` run only in a complete cluster (``apiserver/complete.py``)."""
+"""These three steps and ``POLICY`` run only in a complete cluster (``apiserver/complete_cluster.py``)."""
 
 PLUGINS = (
     LIFECYCLE,

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.claims import class_name
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.network_policy import IngressClass
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
-from wavetank.model.apiserver.admission.about import About
-from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.api.volume_binding import class_name
+from wavetank.model.apiserver.admission.attributes import About
+from wavetank.model.apiserver.effects import Part, SomeFromCache
 from wavetank.model.evolve import evolve
 
 IS_DEFAULT_STORAGE = (

@@ -6,11 +6,11 @@ object is assumed to exist; for HTTP requests, its existence has already been ch
 
 from __future__ import annotations
 
-from wavetank.model.api.carried import items_of
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.apiserver.asks import FromCache, Part
+from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.apiserver.effects import FromCache, Part
 from wavetank.model.apiserver.errors import namespace_terminating
 
 

@@ -12,18 +12,18 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
-from wavetank.model.api.carried import items_of
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod, PodTemplate
-from wavetank.model.apiserver.admission.about import About
+from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.apiserver.admission.attributes import About
 from wavetank.model.apiserver.admission.config import POD_SECURITY
-from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
 from wavetank.model.apiserver.denial import Policy
+from wavetank.model.apiserver.effects import FromCache, Part, SomeFromCache
 from wavetank.model.apiserver.errors import invalid
+from wavetank.model.apiserver.handler_options import Terms
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.terms import Terms
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.codec import encode
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.pod import Pod, PodTemplate
-from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 
 
 class Violation(NamedTuple):

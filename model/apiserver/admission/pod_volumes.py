@@ -6,15 +6,15 @@ The token volume is part of the ServiceAccount plugin (``plugin/pkg/admission/se
 from __future__ import annotations
 
 from wavetank.model.api.account import ServiceAccount
-from wavetank.model.api.attachment import EPHEMERAL_CLAIMS
-from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.config import ROOT_CA
 from wavetank.model.api.ephemeral_containers import MIRROR
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.api.wire import Rest, freeze
-from wavetank.model.apiserver.admission.about import About
-from wavetank.model.apiserver.admission.accounts import with_account
-from wavetank.model.apiserver.asks import FromCache, Part
+from wavetank.model.api.untyped_fields import items_of, text_of
+from wavetank.model.api.volume_attachment import EPHEMERAL_CLAIMS
+from wavetank.model.apiserver.admission.attributes import About
+from wavetank.model.apiserver.admission.service_account import with_account
+from wavetank.model.apiserver.effects import FromCache, Part
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 

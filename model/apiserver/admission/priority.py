@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.carried import text_of
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.quota import PriorityClass
-from wavetank.model.apiserver.admission.about import CREATE, About
-from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.api.untyped_fields import text_of
+from wavetank.model.apiserver.admission.attributes import CREATE, About
 from wavetank.model.apiserver.denial import Policy
+from wavetank.model.apiserver.effects import Part, SomeFromCache
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 

@@ -10,15 +10,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from wavetank.model.api.carried import within
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_amount
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.apiserver.admission.about import CREATE, RESIZE, UPDATE, About
-from wavetank.model.apiserver.admission.usage import (
+from wavetank.model.api.untyped_fields import within
+from wavetank.model.apiserver.admission.attributes import CREATE, RESIZE, UPDATE, About
+from wavetank.model.apiserver.admission.quota_usage import (
     COMPUTE,
     Usage,
     amounts_in_quota,
@@ -29,8 +29,8 @@ from wavetank.model.apiserver.admission.usage import (
     said_in_quota,
     usage_of,
 )
-from wavetank.model.apiserver.asks import Part, read_all
 from wavetank.model.apiserver.denial import Policy
+from wavetank.model.apiserver.effects import Part, read_all
 from wavetank.model.apiserver.requests import Response, Told
 from wavetank.model.apiserver.transaction import put_over
 from wavetank.model.etcd.requests import KeyValue, TxnReply

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from wavetank.model.apiserver.admission.about import About
+from wavetank.model.apiserver.admission.attributes import About
 from wavetank.model.evolve import evolve
 
 FINALIZERS = {

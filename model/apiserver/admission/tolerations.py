@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import Toleration
-from wavetank.model.apiserver.admission.about import About
+from wavetank.model.apiserver.admission.attributes import About
 from wavetank.model.evolve import evolve
 
 TOLERATED_SECONDS = 300

@@ -11,9 +11,9 @@ from __future__ import annotations
 from math import ceil
 from typing import Any
 
-from wavetank.model.api.carried import full_behavior
+from wavetank.model.api.untyped_fields import full_behavior
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 DOWN_WINDOW = 300

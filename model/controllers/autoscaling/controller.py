@@ -14,16 +14,16 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerStatus,
 )
-from wavetank.model.api.carried import text_of, within
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, format_cpu, parse_quantity
-from wavetank.model.api.rows import KINDS
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.untyped_fields import text_of, within
 from wavetank.model.apiserver.requests import Get, Response, Update
-from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Ask, Recall, Reconciled, Reconciling, Remember, try_again
 from wavetank.model.client.view import View
 from wavetank.model.controllers.autoscaling.behavior import History, limited, remembered, stabilized
 from wavetank.model.controllers.autoscaling.metrics import (
@@ -43,7 +43,7 @@ from wavetank.model.controllers.autoscaling.replicas import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ProcessName, Uid
+from wavetank.model.semantic_types import ProcessName, Uid
 from wavetank.model.values import frozen
 
 EVERY_SECONDS = 15

@@ -13,7 +13,7 @@ from math import ceil
 
 from wavetank.model.api.meta import condition, is_deleting
 from wavetank.model.api.pod import READY, Pod
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 TOLERANCE = 0.1

@@ -12,29 +12,23 @@ from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.batch import CronJob, CronJobStatus, Job
+from wavetank.model.api.cron_syntax import not_a_schedule
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
-from wavetank.model.api.schedules import not_a_schedule
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response
-from wavetank.model.client.asks import (
-    Ask,
-    Reconciled,
-    Reconciling,
-    again_after,
-    has_failed,
-)
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.flags import CRON_JOB_LOOKUP
 from wavetank.model.client.view import View
-from wavetank.model.controllers.cron_job.clock import Zone, zone_named
 from wavetank.model.controllers.cron_job.schedule import Schedule, schedule
-from wavetank.model.controllers.job.verdict import COMPLETE, is_finished, is_true
+from wavetank.model.controllers.cron_job.time_zones import Zone, zone_named
+from wavetank.model.controllers.job.conditions import COMPLETE, is_finished, is_true
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
 """Job annotation that records the scheduled time."""

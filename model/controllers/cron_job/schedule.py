@@ -13,9 +13,9 @@ from collections.abc import Iterator
 from functools import cache
 from itertools import islice, pairwise
 
-from wavetank.model.api.schedules import FIELDS
+from wavetank.model.api.cron_syntax import FIELDS
 from wavetank.model.api.times import format_time
-from wavetank.model.controllers.cron_job.clock import DAY, Zone, weekday
+from wavetank.model.controllers.cron_job.time_zones import DAY, Zone, weekday
 from wavetank.model.values import frozen
 
 WORDS = {
@@ -110,7 +110,7 @@ def _when(at: int, local: int, unit: int, zone: Zone) -> int:
 
 @cache
 def schedule(text: str) -> Schedule:
-    """Parse a schedule that ``api/schedules.py`` has already validated."""
+    """Parse a schedule that ``api/cron_syntax.py`` has already validated."""
     if text.startswith("@every"):
         parts = [] if "-" in text else _PART.findall(text)
         return Schedule(every=max(1, int(sum(float(n) * _UNITS[unit] for n, unit in parts))))

@@ -17,7 +17,8 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import (
+from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
+from wavetank.model.client.effects import (
     Ask,
     Look,
     Recall,
@@ -26,12 +27,17 @@ from wavetank.model.client.asks import (
     Remember,
     again_after,
 )
-from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.flags import COUNTED_DELETIONS
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan, orphans_of, refers_to
 from wavetank.model.controllers.daemon_set.nodes import new_pod, node_for, should_run
-from wavetank.model.controllers.daemon_set.placing import ByNode, Plan, by_node, to_place, to_update
+from wavetank.model.controllers.daemon_set.planning import (
+    ByNode,
+    Plan,
+    by_node,
+    to_place,
+    to_update,
+)
 from wavetank.model.controllers.daemon_set.status import status_of
 from wavetank.model.controllers.expectations import (
     CountedExpectations,
@@ -47,7 +53,7 @@ from wavetank.model.controllers.revisions import HASH, Versions, forget_old, ver
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import Moment, ProcessName
+from wavetank.model.semantic_types import Moment, ProcessName
 from wavetank.model.values import frozen
 
 BURST_REPLICAS = 250

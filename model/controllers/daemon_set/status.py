@@ -12,7 +12,7 @@ from wavetank.model.api.daemon_set import DaemonSet, DaemonSetStatus
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import is_available
 from wavetank.model.controllers.daemon_set.nodes import should_run
-from wavetank.model.controllers.daemon_set.placing import ByNode
+from wavetank.model.controllers.daemon_set.planning import ByNode
 from wavetank.model.controllers.revisions import HASH
 from wavetank.model.evolve import evolve
 

@@ -23,7 +23,8 @@ from wavetank.model.api.meta import (
 )
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Response, UpdateStatus
-from wavetank.model.client.asks import (
+from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
+from wavetank.model.client.effects import (
     Ask,
     Recall,
     Reconciled,
@@ -31,10 +32,18 @@ from wavetank.model.client.asks import (
     Remember,
     again_after,
 )
-from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
 from wavetank.model.controllers.expectations import may_sync_pods, owner_uid, with_expiry
+from wavetank.model.controllers.job.conditions import (
+    COMES_TO,
+    completed,
+    is_finished,
+    seconds_left,
+    verdict,
+    with_end,
+    with_told,
+)
 from wavetank.model.controllers.job.failures import (
     back_off,
     counts,
@@ -53,6 +62,13 @@ from wavetank.model.controllers.job.memory import (
     with_ends,
     without_let_go,
 )
+from wavetank.model.controllers.job.pod_counts import (
+    TRACKING,
+    Tally,
+    is_tracked,
+    tally,
+    uncounted_in,
+)
 from wavetank.model.controllers.job.pods import (
     create_pods,
     delete_active,
@@ -63,20 +79,10 @@ from wavetank.model.controllers.job.pods import (
     stop_tracking,
     surplus,
 )
-from wavetank.model.controllers.job.tally import TRACKING, Tally, is_tracked, tally, uncounted_in
-from wavetank.model.controllers.job.verdict import (
-    COMES_TO,
-    completed,
-    is_finished,
-    seconds_left,
-    verdict,
-    with_end,
-    with_told,
-)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 MANAGER = "kubernetes.io/job-controller"

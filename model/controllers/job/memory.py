@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.asks import Ask, Recall, Remember
 from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.effects import Ask, Recall, Remember
 from wavetank.model.controllers import expectations
 from wavetank.model.controllers.expectations import (
     EXPECTATIONS_TTL,
@@ -20,11 +20,11 @@ from wavetank.model.controllers.expectations import (
     owner_uid,
 )
 from wavetank.model.controllers.job.failures import finished_at
-from wavetank.model.controllers.job.tally import Tally, is_tracked
+from wavetank.model.controllers.job.pod_counts import Tally, is_tracked
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
-from wavetank.model.sorts import Moment
+from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 

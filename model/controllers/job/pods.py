@@ -13,12 +13,12 @@ from itertools import islice
 from typing import Any
 
 from wavetank.model.api.batch import Job
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, is_terminal
-from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.requests import Get, Response, Update
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.client.view import View
 from wavetank.model.controllers import expectations
 from wavetank.model.controllers.deletion_ranking import ranked
@@ -31,7 +31,7 @@ from wavetank.model.controllers.job.failures import (
 )
 from wavetank.model.controllers.job.indexes import INDEX, index_of, indexes_of
 from wavetank.model.controllers.job.memory import remember
-from wavetank.model.controllers.job.tally import TRACKING, Tally, is_tracked
+from wavetank.model.controllers.job.pod_counts import TRACKING, Tally, is_tracked
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
 

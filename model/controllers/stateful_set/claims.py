@@ -11,16 +11,16 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Any
 
-from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import Json, Rest, freeze, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.wire import Json, Rest, freeze, thaw
+from wavetank.model.api.untyped_fields import items_of, within
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program

@@ -19,7 +19,8 @@ from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import (
+from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.effects import (
     Ask,
     Recall,
     Reconciled,
@@ -28,12 +29,11 @@ from wavetank.model.client.asks import (
     again_after,
     has_failed,
 )
-from wavetank.model.client.controller import Controller, WatchEvent, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
+from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
 from wavetank.model.controllers.expectations import ends_a_batch
 from wavetank.model.controllers.revisions import Versions, forget_old, template_in, versions_of
-from wavetank.model.controllers.scaling import resolve_int_or_percent
 from wavetank.model.controllers.stateful_set.claims import (
     has_its_volumes,
     is_stale,
@@ -57,7 +57,7 @@ from wavetank.model.controllers.stateful_set.status import status_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 Working = Generator[Ask, Any, Response | None]

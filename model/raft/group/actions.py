@@ -16,7 +16,7 @@ from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 Moved = Transition[RaftGroup]

@@ -21,7 +21,7 @@ from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.log import unplaced
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NONE, Role
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 

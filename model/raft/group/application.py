@@ -14,7 +14,7 @@ from typing import Any, Protocol
 from wavetank.model.interface import Observation
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.node import ReadState
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 Done = tuple[Any, tuple[Observation, ...]]

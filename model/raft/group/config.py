@@ -15,7 +15,7 @@ from wavetank.model.faults import by_budget
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.node import NodeConfig, ReadOnly
-from wavetank.model.sorts import MemberId, Ticks
+from wavetank.model.semantic_types import MemberId, Ticks
 from wavetank.model.values import frozen
 
 

@@ -9,7 +9,7 @@ from wavetank.model.raft.group.actions import Moved, OfMember, is_down, members
 from wavetank.model.raft.group.disk import left_after_crash
 from wavetank.model.raft.group.group import RaftGroup, became
 from wavetank.model.raft.group.member import Outcome, crash_member, restart_member, tear_member
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 KEPT = ("nothing", "part", "everything")

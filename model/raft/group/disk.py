@@ -13,7 +13,7 @@ from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Stable
 from wavetank.model.raft.ready import Ready
-from wavetank.model.sorts import Index
+from wavetank.model.semantic_types import Index
 from wavetank.model.values import frozen
 
 

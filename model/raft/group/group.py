@@ -21,7 +21,7 @@ from wavetank.model.raft.group.member import Input, Member, Outcome, new_member,
 from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, Role, Stable
-from wavetank.model.sorts import Ascending, MemberId
+from wavetank.model.semantic_types import Ascending, MemberId
 from wavetank.model.values import frozen
 
 

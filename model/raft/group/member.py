@@ -61,7 +61,7 @@ from wavetank.model.raft.ready import (
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
 from wavetank.model.raft.timers import tick, time_out
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 

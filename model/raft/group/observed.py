@@ -7,7 +7,7 @@ from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, Role
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.model.values import frozen
 
 

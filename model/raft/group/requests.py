@@ -8,7 +8,7 @@ from wavetank.model.raft.group.group import RaftGroup, became
 from wavetank.model.raft.group.member import read_asked
 from wavetank.model.raft.group.observed import ReadInvoked
 from wavetank.model.raft.log import unplaced
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 

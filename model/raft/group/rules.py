@@ -15,12 +15,6 @@ from wavetank.model.raft.group.administration import ForgetLeader as ForgetLeade
 from wavetank.model.raft.group.administration import LeaveJoint as LeaveJoint
 from wavetank.model.raft.group.administration import ReplaceMember as ReplaceMember
 from wavetank.model.raft.group.administration import TransferLeadership as TransferLeadership
-from wavetank.model.raft.group.chores import APPLY, APPLY_ENTRY, COMPACT, HEAR_DISK, SYNC
-from wavetank.model.raft.group.chores import Apply as Apply
-from wavetank.model.raft.group.chores import ApplyEntry as ApplyEntry
-from wavetank.model.raft.group.chores import Compact as Compact
-from wavetank.model.raft.group.chores import HearDisk as HearDisk
-from wavetank.model.raft.group.chores import Sync as Sync
 from wavetank.model.raft.group.clocks import PASS_TIME, TICK, TIME_OUT
 from wavetank.model.raft.group.clocks import PassTime as PassTime
 from wavetank.model.raft.group.clocks import Tick as Tick
@@ -52,6 +46,12 @@ from wavetank.model.raft.group.requests import PROPOSE, READ_INDEX, RETRY_READ
 from wavetank.model.raft.group.requests import Propose as Propose
 from wavetank.model.raft.group.requests import ReadIndex as ReadIndex
 from wavetank.model.raft.group.requests import RetryRead as RetryRead
+from wavetank.model.raft.group.storage_actions import APPLY, APPLY_ENTRY, COMPACT, HEAR_DISK, SYNC
+from wavetank.model.raft.group.storage_actions import Apply as Apply
+from wavetank.model.raft.group.storage_actions import ApplyEntry as ApplyEntry
+from wavetank.model.raft.group.storage_actions import Compact as Compact
+from wavetank.model.raft.group.storage_actions import HearDisk as HearDisk
+from wavetank.model.raft.group.storage_actions import Sync as Sync
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT, REPORT_UNREACHABLE
 from wavetank.model.raft.group.transport import ReportSnapshot as ReportSnapshot
 from wavetank.model.raft.group.transport import ReportUnreachable as ReportUnreachable

@@ -15,7 +15,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Memory
 from wavetank.model.renaming import Symmetry
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 
 def anonymous(memory: Memory) -> Memory:

@@ -8,7 +8,7 @@ from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import Role
 from wavetank.model.raft.progress import Progress, ProgressState
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 

@@ -11,7 +11,7 @@ from wavetank.checks.runner import check
 from wavetank.cli import main
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.installation import as_installed
+from wavetank.manifests.inventory.initial_objects import as_installed
 
 ERROR, WARNING, NOTE = Severity.WRONG, Severity.WARNING, Severity.NOTE
 RBAC = "rbac.authorization.k8s.io/v1"

@@ -11,7 +11,7 @@ from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.questions import WhatIfQuestion, resolve_question
 from wavetank.checks.whatif.result import WhatIfResult
 from wavetank.manifests import Manifests
-from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.api.object_codec import as_stored, decode_object
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 

@@ -186,8 +186,8 @@ def test_a_remedy_says_for_which_loss_it_was_played(says: Says) -> None:
 
 @pytest.fixture
 def as_if_large(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("wavetank.checks.whatif.losses.MAX_MOVES_WITHOUT_SOLVER", 0)
-    monkeypatch.setattr("wavetank.checks.whatif.losses.CASES_BEFORE_SOLVER", 1)
+    monkeypatch.setattr("wavetank.checks.whatif.node_loss.MAX_MOVES_WITHOUT_SOLVER", 0)
+    monkeypatch.setattr("wavetank.checks.whatif.node_loss.CASES_BEFORE_SOLVER", 1)
 
 
 @pytest.mark.parametrize("lose", ["1", "kubernetes.io/hostname"])

@@ -104,7 +104,7 @@ def test_a_trace_has_claims_unready_pods_and_new_nodes(tmp_path: Path, capsys: A
 def test_a_large_upgrade_fails_early_with_a_small_trace(
     tmp_path: Path, capsys: Any, monkeypatch: Any
 ) -> None:
-    monkeypatch.setattr("wavetank.checks.whatif.recording.MAX_FULL_TRACE_OBJECTS", 0)
+    monkeypatch.setattr("wavetank.checks.whatif.trace_recording.MAX_FULL_TRACE_OBJECTS", 0)
     monkeypatch.setattr("wavetank.checks.whatif.drains.MAX_PODS_FOR_FULL_RUN", 0)
     items = [*pods("ballast", "n1", 3, "DaemonSet"), *pods("web", "n2 n2", 2), ONE_MAY_GO]
     assert whatif(tmp_path, "upgrade --json", *TWO, *items) == 1

@@ -22,7 +22,7 @@ from tests.checks.whatif.dumps import (
     thing,
     with_disk,
 )
-from wavetank.checks.whatif import losses
+from wavetank.checks.whatif import node_loss as losses
 from wavetank.cli import main
 
 TWO = node("n1"), node("n2")

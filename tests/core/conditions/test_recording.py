@@ -8,7 +8,7 @@ import traceback
 
 import pytest
 
-from wavetank.core.conditions import compiled
+from wavetank.core.conditions import compile_cache as compiled
 from wavetank.core.conditions.goals import component_of
 from wavetank.core.conditions.recording import record_conditions
 from wavetank.core.conditions.report import condition_report, format_components, format_gaps

@@ -12,7 +12,7 @@ from tests.apart import apart
 from tests.paths import ROOT
 from wavetank.core.extensions import load_extensions
 from wavetank.manifests.edits import ResourceEdits
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.own import CustomKind, decode_object, encode_object, evolve
 from wavetank.search.hunts.request import HuntRequest
 

@@ -11,9 +11,9 @@ from tests.paths import TESTS
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.api.config import ConfigMap
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.api.object_codec import as_stored, decode_object
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap

@@ -34,7 +34,7 @@ from hypothesis.stateful import initialize, invariant, rule
 
 from wavetank import Deployment
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.stateful import KubeMachine
 
 class Track(enum.Enum):

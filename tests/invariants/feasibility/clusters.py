@@ -7,7 +7,7 @@ from typing import Any
 from wavetank.invariants.feasibility import PlacementProblem
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.demand import PodDemand
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.profile import CURRENT

@@ -20,8 +20,8 @@ from wavetank.core.models import layer_named
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.histories.offline import check_linearizability
 from wavetank.model.assembled.full_state import FullConfig
-from wavetank.model.cluster.work import CatchUp, Reconcile, Send
-from wavetank.model.sorts import ProcessName
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile, Send
+from wavetank.model.semantic_types import ProcessName
 from wavetank.search.walks.random_walk import generate_episodes
 
 SEVERAL = evolve(WITH_READER, api_servers=3)

@@ -15,6 +15,7 @@ from wavetank.model.api.batch import (
     JobTemplate,
 )
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import PodStatus, ResourceRequirements, with_ready
@@ -28,7 +29,6 @@ from wavetank.model.api.storage import (
     StorageClass,
 )
 from wavetank.model.api.times import parse_time
-from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache

@@ -12,9 +12,9 @@ import pytest
 from attrs import evolve
 
 from tests.model.controllers.conftest import Driven
+from tests.model.controllers.test_endpoint_slices import WEB
+from tests.model.controllers.test_endpoint_slices import pod as endpoint
 from tests.model.controllers.test_node_lifecycle import Cluster, pod_on
-from tests.model.controllers.test_slicing import WEB
-from tests.model.controllers.test_slicing import pod as endpoint
 from wavetank.invariants.evaluation import drain_generator
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.reference.apps.replica_set_expectations import (
@@ -39,7 +39,8 @@ from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSp
 from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.cluster.config import example_node
-from wavetank.model.controllers import disruption, endpoints, node_lifecycle, replica_set
+from wavetank.model.controllers import disruption, node_lifecycle, replica_set
+from wavetank.model.controllers import endpoint_slices as endpoints
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler import filters
 from wavetank.model.scheduler.scheduler import SCHEDULER

@@ -15,11 +15,11 @@ from wavetank.invariants.kube.networking.service_allocation import service_clust
 from wavetank.invariants.reference.policy.resource_quotas import (
     quota_pod_count_increments_within_limit,
 )
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service, ServiceSpec
-from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
@@ -27,9 +27,9 @@ from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
 from wavetank.model.cluster.containers import LoseReadiness
 from wavetank.model.cluster.failures import Crash, RefuseWrite
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.rare_wishes import SwitchOff
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
+from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod, RollOut, Scale
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.references import Reference
 

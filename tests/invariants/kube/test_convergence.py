@@ -29,7 +29,7 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.observed import ApiEvent, Bound
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
 

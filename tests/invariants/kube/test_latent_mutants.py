@@ -13,11 +13,11 @@ from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.assembled.network import NETWORK
-from wavetank.model.client.asks import Reconciled
+from wavetank.model.client.effects import Reconciled
 from wavetank.model.cluster.failures import BreakWatch, RefuseWrite
-from wavetank.model.cluster.rare_wishes import DeleteWith, TaintNode
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
+from wavetank.model.cluster.rare_user_operations import DeleteWith, TaintNode
 from wavetank.model.cluster.users import Apply, DeletePod, Drain
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.references import Found
 from wavetank.search.walks.paced_walk import PacedWalk

@@ -10,9 +10,9 @@ from wavetank.core.variants.kube import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.rare_wishes import SwitchOff
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
+from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.users import Apply, DeleteObject, Scale
-from wavetank.model.cluster.work import CatchUp, Reconcile
 from wavetank.model.evolve import evolve
 
 COLLECTOR = "garbage-collector"

@@ -11,8 +11,8 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.revisions import holds_template
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.wire import freeze
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import web_deployment
 from wavetank.search.generation.clusters import Cluster

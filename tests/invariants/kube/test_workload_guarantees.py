@@ -12,7 +12,7 @@ from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Level
-from wavetank.model.api.wire import freeze
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.users import RollOut
 

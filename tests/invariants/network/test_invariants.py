@@ -22,8 +22,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import Ask
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import NO_RULES
+from wavetank.model.semantic_types import Uid
 from wavetank.model.services.outcome import ANSWERED, LOST, Outcome, Requested
-from wavetank.model.sorts import Uid
 
 DOORS: ControlPlane = NETWORK.start(VARIANTS["traffic_policies"])
 ASK = Ask("n1", "web.default:80")

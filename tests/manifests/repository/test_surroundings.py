@@ -21,7 +21,7 @@ from wavetank.checks.environments import prepare
 from wavetank.checks.runner import check, run_static_checks
 from wavetank.manifests.inventory.addresses import in_command, split_commands
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.installation import as_installed
+from wavetank.manifests.inventory.initial_objects import as_installed
 from wavetank.manifests.repository.setup_steps import created_objects
 
 HOST = "kubernetes.io/hostname"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.kinds import causes_of_new
-from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.api.object_codec import as_stored, decode_object
 
 POD_1 = "spec.containers.0"
 """The path of a pod's first container."""

@@ -3,9 +3,9 @@
 import pytest
 
 from wavetank.model.api.devices import ResourceClaim
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.status_validation import status_refused
-from wavetank.model.api.wire import freeze
 
 POD = {"resource": "pods", "name": "a", "uid": "1"}
 ALLOCATED = {"allocation": {"devices": {"results": [{"device": "d0"}]}}}

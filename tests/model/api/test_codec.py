@@ -17,14 +17,14 @@ from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.model.api.codec import Undecodable, decode, encode, filled, unread
 from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
+from wavetank.model.api.kind_table import KINDS, ROWS
 from wavetank.model.api.kinds import find_kind
 from wavetank.model.api.meta import ObjectMeta, with_condition
-from wavetank.model.api.objects import as_stored, decode_object, encode_object
+from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, with_ready
-from wavetank.model.api.rows import KINDS, ROWS
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time, parse_time
-from wavetank.model.api.wire import ABSENT, freeze, thaw
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
 from wavetank.model.digest import digest
 

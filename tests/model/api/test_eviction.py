@@ -12,7 +12,7 @@ from wavetank.model.api.policy import (
     PodDisruptionBudgetStatus,
 )
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.apiserver.atomic import Handled, handle, to_next_write
+from wavetank.model.apiserver.atomic_runner import Handled, handle, to_next_write
 from wavetank.model.apiserver.requests import Bind, Create, Delete, Evict, Get, UpdateStatus
 from wavetank.model.apiserver.server import handler
 from wavetank.model.apiserver.transaction import Mint

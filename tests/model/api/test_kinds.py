@@ -6,7 +6,9 @@ import attrs
 import pytest
 
 from wavetank.model.api.config import ConfigMap
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.kind_table import KINDS, ROWS, Kind
 from wavetank.model.api.kinds import (
     defined_kinds,
     find_kind,
@@ -17,10 +19,8 @@ from wavetank.model.api.kinds import (
     store_key_of,
 )
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.objects import as_stored, decode_object
-from wavetank.model.api.rows import KINDS, ROWS, Kind
+from wavetank.model.api.object_codec import as_stored, decode_object
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.wire import Rest
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.frozen_map import FrozenMap
 

@@ -14,7 +14,7 @@ from attrs import evolve
 from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.model.api.kinds import causes_of_new, find_kind
-from wavetank.model.api.objects import as_stored, decode_object, encode_object
+from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
 
 RECORDED = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tests.model.api.examples import BUDGET, JOB, POD, POD_1, SERVICE, WEB, causes, put, stored
-from tests.model.api.test_carried import (
+from tests.model.api.test_passthrough_fields import (
     AGENT,
     CLAIM,
     CRON,

@@ -13,7 +13,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, pod_template
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
-from wavetank.model.apiserver.atomic import Handled, ask_itself, handle
+from wavetank.model.apiserver.atomic_runner import Handled, ask_itself, handle
 from wavetank.model.apiserver.requests import (
     Bind,
     Create,

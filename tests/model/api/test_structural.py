@@ -9,11 +9,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED
-from wavetank.model.api.objects import decode_object
-from wavetank.model.api.structural.checking import check
-from wavetank.model.api.structural.definition import schemas
-from wavetank.model.api.structural.reading import read
+from wavetank.model.api.object_codec import decode_object
+from wavetank.model.api.structural.crd_validation import schemas
+from wavetank.model.api.structural.prune_and_default import read
 from wavetank.model.api.structural.schema import Schema
+from wavetank.model.api.structural.value_validation import check
 
 
 def defined(*roots: dict[str, Any] | None) -> Any:

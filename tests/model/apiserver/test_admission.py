@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 
 from tests.model.apiserver.conftest import Client
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.admission.behaviour import Answers, Verdict
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.apiserver.admission.config import (
     PLUGINS,
     SERVICE_ACCOUNT,
     Admission,
     plugins,
 )
+from wavetank.model.apiserver.admission.simulated_webhooks import Answers, Verdict
 from wavetank.model.frozen_map import FrozenMap
 
 CORE = "/api/v1/namespaces/default"

@@ -21,7 +21,7 @@ from tests.model.apiserver.applied import (
 )
 from wavetank.model.apiserver.apply import apply
 from wavetank.model.apiserver.managed_fields import track_update
-from wavetank.model.apiserver.unpatchable import Unpatchable
+from wavetank.model.apiserver.patch_errors import Unpatchable
 
 
 def test_who_applies_owns_what_it_said() -> None:

@@ -14,7 +14,7 @@ from tests.model.apiserver.applied import (
 )
 from wavetank.model.apiserver.apply import Conflicts, apply
 from wavetank.model.apiserver.last_applied import ANNOTATION
-from wavetank.model.apiserver.unpatchable import Unpatchable
+from wavetank.model.apiserver.patch_errors import Unpatchable
 
 WEBSITE: dict[str, Any] = {"apiVersion": "example.com/v1", "kind": "Website"}
 SCHEMA = {

@@ -5,11 +5,11 @@ import pytest
 from tests.core.defects.upstream.batch_support import Run, manifest
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.apiserver.atomic import handle
+from wavetank.model.apiserver.atomic_runner import handle
 from wavetank.model.apiserver.requests import Create, Finalize, Get, Update
 from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.cluster.process_actions import Receive, Reconcile
 from wavetank.model.cluster.users import DeleteObject
-from wavetank.model.cluster.work import Receive, Reconcile
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap

@@ -17,8 +17,8 @@ from tests.paths import SHARED
 from wavetank.model.api.schema.openapi import struct_of
 from wavetank.model.apiserver.json_patch import json_patch
 from wavetank.model.apiserver.patch import merge_patch, patched
+from wavetank.model.apiserver.patch_errors import Unpatchable
 from wavetank.model.apiserver.strategic_merge_patch import strategic_merge_patch
-from wavetank.model.apiserver.unpatchable import Unpatchable
 
 RECORDED = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 

@@ -6,10 +6,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.quota import ResourceQuota
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.atomic import Handled, ask_itself, handle
+from wavetank.model.apiserver.atomic_runner import Handled, ask_itself, handle
 from wavetank.model.apiserver.requests import Create, UpdateStatus
 from wavetank.model.apiserver.server import begun
 from wavetank.model.apiserver.transaction import Mint

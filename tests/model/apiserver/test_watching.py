@@ -6,7 +6,7 @@ import pytest
 from attrs import evolve
 
 from tests.model.apiserver.conftest import Client, named
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.http import HttpRequest
 from wavetank.model.apiserver.watch_cache import fill, receive
 from wavetank.model.apiserver.watching import (

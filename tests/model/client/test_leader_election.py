@@ -6,9 +6,9 @@ from attrs import evolve
 
 from wavetank.model.api.coordination import LeaseSpec
 from wavetank.model.apiserver.requests import Create, Get, Request, Response, Update
-from wavetank.model.client.asks import Reconciling
-from wavetank.model.client.candidacy import ELECTION, Candidacy
 from wavetank.model.client.controller import controller
+from wavetank.model.client.effects import Reconciling
+from wavetank.model.client.election_state import ELECTION, Candidacy
 from wavetank.model.client.leader_election import campaign, lease_of, release
 from wavetank.model.client.process import Around, Process, hear, spawn, why_not_reconcile
 from wavetank.model.client.view import View

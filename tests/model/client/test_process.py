@@ -10,7 +10,8 @@ from attrs import evolve, frozen
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.asks import (
+from wavetank.model.client.controller import Controller, controller
+from wavetank.model.client.effects import (
     Look,
     Recall,
     Reconciled,
@@ -19,8 +20,7 @@ from wavetank.model.client.asks import (
     Spawn,
     Tell,
 )
-from wavetank.model.client.controller import Controller, controller
-from wavetank.model.client.life import crashed, due
+from wavetank.model.client.lifecycle import crashed, due
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import (
     Around,

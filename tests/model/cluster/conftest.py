@@ -13,12 +13,12 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Bind, Create
 from wavetank.model.assembled.kube import kube_layer
-from wavetank.model.client.asks import Reconciling
 from wavetank.model.client.controller import controller
+from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import Cast
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.interface import Action, Model, Observation
 

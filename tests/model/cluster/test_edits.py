@@ -23,8 +23,8 @@ from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.process_actions import Send
 from wavetank.model.cluster.users import Apply
-from wavetank.model.cluster.work import Send
 from wavetank.model.digest import digest
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.clusters import build_cluster

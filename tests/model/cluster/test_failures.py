@@ -18,8 +18,7 @@ from wavetank.model.cluster.failures import (
     SkewClock,
     SlowAnswer,
 )
-from wavetank.model.cluster.users import DeletePod, Scale
-from wavetank.model.cluster.work import (
+from wavetank.model.cluster.process_actions import (
     CatchUp,
     Receive,
     ReceiveAnswer,
@@ -28,6 +27,7 @@ from wavetank.model.cluster.work import (
     Restart,
     Send,
 )
+from wavetank.model.cluster.users import DeletePod, Scale
 from wavetank.model.machines.observed import PodStopped
 
 

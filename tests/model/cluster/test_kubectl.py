@@ -11,7 +11,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create, Evict, Get, Response, Update
-from wavetank.model.client.asks import Reconciled, Remember
+from wavetank.model.client.effects import Reconciled, Remember
 from wavetank.model.client.index import Cache, Cached
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import example_node, web_deployment

@@ -39,8 +39,8 @@ from wavetank import (
     key_of,
     owner_of,
 )
+from wavetank.model.api.kind_table import ROWS
 from wavetank.model.api.kinds import store_key_of
-from wavetank.model.api.rows import ROWS
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.assembled.fair_round import fair_round
 from wavetank.model.assembled.kube import kube_layer

@@ -18,6 +18,15 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import Crash
+from wavetank.model.cluster.process_actions import (
+    CatchUp,
+    Receive,
+    ReceiveAnswer,
+    Reconcile,
+    Relist,
+    Restart,
+    Send,
+)
 from wavetank.model.cluster.servers import (
     KEPT_HISTORY,
     Compact,
@@ -27,15 +36,6 @@ from wavetank.model.cluster.servers import (
     ServerReceives,
 )
 from wavetank.model.cluster.users import DeletePod, Drain, Scale
-from wavetank.model.cluster.work import (
-    CatchUp,
-    Receive,
-    ReceiveAnswer,
-    Reconcile,
-    Relist,
-    Restart,
-    Send,
-)
 from wavetank.model.frozen_map import FrozenMap
 
 

@@ -11,7 +11,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.index import Cache, Cached
-from wavetank.model.client.life import notice
+from wavetank.model.client.lifecycle import notice
 from wavetank.model.client.process import Around, Process, hear, reconcile
 from wavetank.model.client.view import View
 from wavetank.model.frozen_map import FrozenMap

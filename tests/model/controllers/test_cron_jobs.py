@@ -26,11 +26,11 @@ from wavetank.model.assembled.fair_round import fair_round
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig, example_node
-from wavetank.model.controllers.cron_job.clock import zone_named
 from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.controllers.cron_job.schedule import schedule
-from wavetank.model.controllers.job.time_to_live import TIME_TO_LIVE
-from wavetank.model.sorts import Uid
+from wavetank.model.controllers.cron_job.time_zones import zone_named
+from wavetank.model.controllers.job.ttl_after_finished import TIME_TO_LIVE
+from wavetank.model.semantic_types import Uid
 
 MORNING = parse_time("2026-03-02T08:00:00Z") or 0
 

@@ -27,11 +27,11 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.controllers.job.controller import JOB
 from wavetank.model.controllers.job.indexes import format_indexes, parse_indexes
+from wavetank.model.controllers.job.pod_counts import TRACKING
 from wavetank.model.controllers.job.pods import new_pod
-from wavetank.model.controllers.job.tally import TRACKING
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 Run = tuple[ControlPlane, Job]
 

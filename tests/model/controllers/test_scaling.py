@@ -7,7 +7,7 @@ import pytest
 
 from tests.external_data import skip_reason
 from tests.paths import SHARED
-from wavetank.model.controllers.scaling import (
+from wavetank.model.controllers.deployment_scaling import (
     ReplicaSetSize,
     Rollout,
     Strategy,

@@ -8,8 +8,7 @@ import pytest
 from attrs import evolve
 
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
-from wavetank.model.api.attachment import attached_to, in_use_on
-from wavetank.model.api.claims import ZONE, can_be_on
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.storage import (
@@ -19,8 +18,9 @@ from wavetank.model.api.storage import (
     PersistentVolumeSpec,
     StorageClass,
 )
-from wavetank.model.api.wire import Rest, freeze
-from wavetank.model.apiserver.atomic import handle
+from wavetank.model.api.volume_attachment import attached_to, in_use_on
+from wavetank.model.api.volume_binding import ZONE, can_be_on
+from wavetank.model.apiserver.atomic_runner import handle
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.assembled.fair_round import fair_round
 from wavetank.model.assembled.kube import KUBE

@@ -7,7 +7,7 @@ from attrs import evolve
 from wavetank.model.assembled.etcd import ETCD
 from wavetank.model.etcd.actions import CommitBackend
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
-from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.etcd.requests import Compact, Put, Range, RangeReply
 from wavetank.model.etcd.watch import Cancelled
 from wavetank.model.etcd.watch_actions import FillStream

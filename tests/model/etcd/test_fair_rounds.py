@@ -11,7 +11,7 @@ from wavetank.model.etcd.client_actions import AskFor, Put
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.etcd.lease_actions import PassSecond, UseLease
 from wavetank.model.etcd.operator_actions import Operate
-from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.etcd.watch_actions import OpenWatch
 from wavetank.model.raft.group.rules import Compact, Cut, TimeOut
 

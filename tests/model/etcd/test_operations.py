@@ -15,19 +15,19 @@ from wavetank.model.assembled.etcd import ETCD
 from wavetank.model.etcd import client_actions as client
 from wavetank.model.etcd.actions import RunCompaction
 from wavetank.model.etcd.cluster import CHOSEN_LEASES, EtcdWorld
+from wavetank.model.etcd.compound_actions import AskAfterTask, MissChanges, RenewLate
 from wavetank.model.etcd.errors import NO_SPACE, NOT_FOR_LEARNERS, UNHEALTHY
-from wavetank.model.etcd.hosting import hosting
 from wavetank.model.etcd.lease_actions import LOCK, PassSecond, RunLessor, UseLease
 from wavetank.model.etcd.lease_requests import LeaseTimeToLive
 from wavetank.model.etcd.lessor import FAILOVER_EXTENSION, Countdown
 from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm, HashKV, Status
 from wavetank.model.etcd.member_requests import MemberList, MemberRemove
 from wavetank.model.etcd.operator_actions import Operate
-from wavetank.model.etcd.quiet import Replicate, is_quiet
+from wavetank.model.etcd.quiescence import Replicate, is_quiet
+from wavetank.model.etcd.raft_adapter import hosting
 from wavetank.model.etcd.requests import Put, PutReply, Range, Refused, Request
 from wavetank.model.etcd.server import read_locally
 from wavetank.model.etcd.snapshot_actions import HealLate, OpenSnapshot
-from wavetank.model.etcd.stories import AskAfterTask, MissChanges, RenewLate
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Transition

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given, settings
 
 from wavetank.invariants.etcd.specification import SPECIFIED_REQUESTS, KeySpace, apply_with_changes
-from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.validation import why_ill_formed
 from wavetank.selftest.conformance.etcd.sequences import sequences
 
 

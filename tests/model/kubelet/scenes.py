@@ -6,17 +6,17 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, Probe
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.atomic import handle
+from wavetank.model.apiserver.atomic_runner import handle
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of

@@ -4,7 +4,7 @@ import pytest
 
 from wavetank.model.api.codec import decode
 from wavetank.model.api.pod import PodSpec
-from wavetank.model.kubelet.refusals import is_image_name, runs_as_forbidden_root
+from wavetank.model.kubelet.container_validation import is_image_name, runs_as_forbidden_root
 
 DIGEST = "sha256:" + "a" * 64
 

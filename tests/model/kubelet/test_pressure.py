@@ -11,7 +11,7 @@ from wavetank.model.api.pod import Pod, ResourceRequirements
 from wavetank.model.cluster.clock import PassUntilDue
 from wavetank.model.cluster.config import GIB
 from wavetank.model.cluster.failures import RefuseWrite
-from wavetank.model.cluster.work import Reconcile
+from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.kubelet.pressure import Usage, next_to_evict

@@ -13,7 +13,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import Verdict, is_answered, turns_of, verdict
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import UNPROBED, ContainerRun
-from wavetank.model.machines.life import living
+from wavetank.model.machines.container_timeline import living
 
 STARTUP = {"tcpSocket": {"port": 8080}, "periodSeconds": 5, "failureThreshold": 4}
 

@@ -8,9 +8,9 @@ import pytest
 
 from tests.model.kubelet.scenes import KEY, Scene, container, pod, scene
 from wavetank.model.api.config import ConfigMap, Secret
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.apiserver.requests import Create, Delete, Update
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import ROOT_CA

@@ -12,7 +12,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.failures import CrashNode
-from wavetank.model.cluster.work import Restart
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.search.generation.clusters import build_cluster

@@ -16,7 +16,7 @@ from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.preemption import Preemption, best
 from wavetank.model.scheduler.snapshot import take_snapshot
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 NODES = [
     evolve(node, status=evolve(node.status, allocatable=FrozenMap({"cpu": 1000, "pods": 10})))

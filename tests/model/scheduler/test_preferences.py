@@ -16,7 +16,7 @@ from wavetank.model.api.pod import Container, ContainerPort, Pod, PodSpec
 from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.decision import decide
+from wavetank.model.scheduler.node_selection import decide
 from wavetank.model.scheduler.snapshot import take_snapshot
 
 N1, N2 = (example_node(name, "a") for name in ("n1", "n2"))

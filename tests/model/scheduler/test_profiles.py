@@ -28,8 +28,8 @@ from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
 from wavetank.model.client.view import View
 from wavetank.model.scheduler.cache import snapshot_of
-from wavetank.model.scheduler.decision import decide, nodes_to_find
 from wavetank.model.scheduler.memory import Memory
+from wavetank.model.scheduler.node_selection import decide, nodes_to_find
 from wavetank.model.scheduler.profile import CURRENT, Profile, profile_of
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 

@@ -4,8 +4,9 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler import scoring, tally
-from wavetank.model.scheduler.decision import decide
+from wavetank.model.scheduler import node_aggregates as tally
+from wavetank.model.scheduler import score_plugins as scoring
+from wavetank.model.scheduler.node_selection import decide
 from wavetank.model.scheduler.snapshot import (
     counted_requests,
     incoming_requests,

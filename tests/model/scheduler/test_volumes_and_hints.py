@@ -18,7 +18,7 @@ from tests.checks.whatif.dumps import (
 from tests.model.scheduler.test_profiles import chosen
 from wavetank.model.api.meta import key_of
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.scheduler.decision import decide
+from wavetank.model.scheduler.node_selection import decide
 from wavetank.model.scheduler.profile import CURRENT
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.json_mapping import NOTHING
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import (
     SERVICE_NAME_LABEL,
@@ -15,7 +16,6 @@ from wavetank.model.api.service import (
     ServicePort,
     ServiceSpec,
 )
-from wavetank.model.api.wire import NOTHING
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
 from wavetank.model.client.view import View

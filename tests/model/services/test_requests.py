@@ -13,12 +13,12 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.containers import StopContainer
 from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.traffic import Ask, AskFromOutside, Browse
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, Outcome, Requested
-from wavetank.model.sorts import ProcessName
 
 
 class Cluster:

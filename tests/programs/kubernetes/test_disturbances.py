@@ -2,7 +2,7 @@
 
 from random import Random
 
-from wavetank.programs.kubernetes.disturbances import with_disturbance
+from wavetank.programs.kubernetes.script_faults import with_disturbance
 
 SCRIPT = ("wait 1", "scale web 2", "at scheduler:Bind:Pod", "suspend_handler", "wait 2", "jump 60")
 

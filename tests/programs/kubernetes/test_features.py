@@ -6,7 +6,7 @@ import pytest
 
 from wavetank.core.models import model_named
 from wavetank.model.api.feature_gates import FEATURE_GATES
-from wavetank.model.controllers.job.tally import TRACKING
+from wavetank.model.controllers.job.pod_counts import TRACKING
 from wavetank.programs.kubernetes.cluster import completed_config, config_for_release
 from wavetank.programs.kubernetes.component import LacksFeature
 from wavetank.programs.kubernetes.features import FEATURES, gates_to_enable, missing_features

@@ -6,7 +6,7 @@ import pytest
 
 from wavetank.core.models import model_named
 from wavetank.invariants.kube.policy.resource_quotas import find_status_errors
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.assembled.fair_round import fair_round
 from wavetank.search.generation.clusters import build_cluster
 

@@ -8,10 +8,10 @@ import pytest
 from tests.core.support.real_programs import control_plane
 from wavetank.core.models import model_named
 from wavetank.manifests.scheduler_config import parse_scheduler_config
+from wavetank.model.api.json_mapping import Rest, freeze, thaw
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec, StorageClass
 from wavetank.model.api.storage_validation import volume_change
-from wavetank.model.api.wire import Rest, freeze, thaw
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 from wavetank.model.scheduler.profile import profile_of

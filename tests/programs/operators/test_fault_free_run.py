@@ -17,7 +17,7 @@ from tests.programs.operators.support import (
     scenario,
 )
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.script import read_script

@@ -21,7 +21,7 @@ from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.assembled.served_cluster import complete_cluster
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.process.pod import OperatorPod

@@ -17,7 +17,7 @@ from tests.programs.operators.support import (
 )
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.programs.operators.plan import OperatorPlan, attach_plan
 from wavetank.programs.operators.script import read_script
 from wavetank.programs.operators.spec_edits import spec_edits

@@ -2,7 +2,7 @@
 
 import json
 
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.serve.cluster import empty_cluster
 from wavetank.programs.serve.session import Session

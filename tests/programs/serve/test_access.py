@@ -4,7 +4,7 @@ import json
 
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, read_trace
-from wavetank.model.api.access import User, service_account_user
+from wavetank.model.api.rbac import User, service_account_user
 from wavetank.model.apiserver import rbac
 from wavetank.model.apiserver.admission import pod_security
 from wavetank.programs.serve.cluster import empty_cluster

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.programs.serve.api_client import Client, workload_spec
-from wavetank.model.api.structural.rule_checking import compile_error
+from wavetank.model.api.structural.cel_compilation import compile_error
 from wavetank.model.cluster.clients import Call
 
 ITEM = {"type": "object", "properties": {"name": {"type": "string"}}}

@@ -10,7 +10,7 @@ import pytest
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.serve.cluster import empty_cluster, with_faults

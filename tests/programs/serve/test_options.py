@@ -12,8 +12,8 @@ from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.serve import serving
 from wavetank.programs.serve.cluster import load_cluster_config
+from wavetank.programs.serve.cross_origin import parse_host, why_foreign
 from wavetank.programs.serve.faults import FaultOptions, parse_fault
-from wavetank.programs.serve.foreign_requests import parse_host, why_foreign
 from wavetank.programs.serve.recorded_session import read_session
 
 SUITE = "manager.test/v0.0.0 (linux/amd64) kubernetes/$Format"

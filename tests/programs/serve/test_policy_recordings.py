@@ -12,7 +12,7 @@ import pytest
 from attrs import evolve
 
 from wavetank.invariants.kube.oracle.pod_security import failed_controls
-from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.api.object_codec import as_stored, decode_object
 from wavetank.programs.serve.cluster import empty_cluster
 from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session

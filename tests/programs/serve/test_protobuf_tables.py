@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.core.support.real_programs import program
-from wavetank.model.api.rows import ROWS
+from wavetank.model.api.kind_table import ROWS
 from wavetank.model.api.schema import openapi
 from wavetank.programs.serve import protobuf
 from wavetank.programs.serve.cluster import empty_cluster

@@ -6,7 +6,7 @@ from base64 import b64encode
 import pytest
 
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.manifests.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.serve.cluster import empty_cluster

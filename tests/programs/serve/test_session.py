@@ -8,8 +8,8 @@ from attrs import evolve
 from wavetank.core.runs.run import state_digests
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest

@@ -6,7 +6,7 @@ import pytest
 
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.cluster.clients import Call
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.programs.serve.cluster import empty_cluster
 from wavetank.programs.serve.session import Session
 

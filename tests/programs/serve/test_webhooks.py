@@ -14,7 +14,7 @@ from tests.programs.serve.webhook_server import ask, connect, patching, running_
 from wavetank.core.models import layer_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
-from wavetank.model.api.wire import freeze
+from wavetank.model.api.json_mapping import freeze
 from wavetank.programs.serve import serving, webhook_client
 
 MAPS = "/api/v1/namespaces/default/configmaps"

@@ -8,7 +8,7 @@ from wavetank.core.scene import Arrow, Fate, Note, Traffic
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite, SlowAnswer
-from wavetank.model.cluster.work import CatchUp, Reconcile, Send
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile, Send
 from wavetank.report.focus import Focus
 from wavetank.report.model_views import scene_of
 from wavetank.report.model_views.caches import stale_in_process

@@ -14,7 +14,7 @@ from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.failures import Crash, LoseAnswer, RefuseWrite
-from wavetank.model.cluster.work import Send
+from wavetank.model.cluster.process_actions import Send
 from wavetank.report.delay_summary import delay_result_to_json, format_delay_result
 from wavetank.search.explore.delays import search
 from wavetank.search.explore.delays.search import explore_delays

@@ -15,16 +15,16 @@ from wavetank.model.raft.election import grants_vote
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.observed import Applied
 from wavetank.model.raft.group.symmetry import anonymous
-from wavetank.search.explore.direct_space import DirectSpace
 from wavetank.search.explore.explore import explore
-from wavetank.search.explore.raft.backlogs import Backlogs
-from wavetank.search.explore.raft.bundles import Bundles
 from wavetank.search.explore.raft.encoding import GroupEncoding
 from wavetank.search.explore.raft.invariant_checks import InvariantChecks
+from wavetank.search.explore.raft.link_confluence import Backlogs
+from wavetank.search.explore.raft.member_confluence import Bundles
 from wavetank.search.explore.raft.raft_space import RaftSpace
 from wavetank.search.explore.search import SearchLimits
 from wavetank.search.explore.space import StateSpace
 from wavetank.search.explore.symmetry import Renamings
+from wavetank.search.explore.unoptimized_space import DirectSpace
 
 
 def places_of(space: StateSpace, depth: int = 99) -> set[Any]:

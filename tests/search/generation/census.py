@@ -12,9 +12,9 @@ from itertools import combinations
 from random import Random
 
 from wavetank.model.api.job_selector import with_own_selector
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kinds import causes_of_change
-from wavetank.model.api.objects import as_stored
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.object_codec import as_stored
 from wavetank.model.apiserver.release import CURRENT
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.competing_pods import RULES

@@ -20,7 +20,7 @@ import attrs
 
 import wavetank.model
 from wavetank.model.api.codec import layout
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema import openapi
 from wavetank.search.generation.variations.boundaries import field_name, struct_of
 

@@ -10,7 +10,7 @@ import yaml
 
 from tests.search.generation.census import Census
 from tests.search.generation.read_fields import ROOT, read_fields, well_known_keys
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 
 pytestmark = pytest.mark.slow
 

@@ -12,10 +12,10 @@ from wavetank.cli import main
 from wavetank.core.defects.bank import put_back
 from wavetank.core.extensions import invariant_named
 from wavetank.core.models import layer_named
-from wavetank.core.runs.attempts import ShrinkAttempts
 from wavetank.core.runs.normal_form import members_in, minimize_config
 from wavetank.core.runs.recovery import CalmResult
 from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink_attempts import ShrinkAttempts
 from wavetank.core.traces.replay import (
     ReplayResult,
     defect_of,
@@ -31,8 +31,8 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import CutNode, HealNode
-from wavetank.search.hunts import harm as harm_module
-from wavetank.search.hunts.harm import search_for_harm
+from wavetank.search.hunts import impact_search as harm_module
+from wavetank.search.hunts.impact_search import search_for_harm
 from wavetank.search.timelines.continuations import continue_with_timelines
 
 pytest_plugins = ["pytester"]

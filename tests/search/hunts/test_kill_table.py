@@ -6,7 +6,11 @@ from pathlib import Path
 import pytest
 
 from wavetank.core.support.errors import BadInput
-from wavetank.search.hunts.kill_table import DetectionCache, DetectionResult, summarize_detections
+from wavetank.search.hunts.detection_benchmark import (
+    DetectionCache,
+    DetectionResult,
+    summarize_detections,
+)
 
 QUICKLY = ("--seeds", "2", "--budget", "3000", "--no-shrink")
 

@@ -20,7 +20,7 @@ from wavetank.search.scenarios.combinations import (
     Disturbance,
     combinations_of,
 )
-from wavetank.search.scenarios.phrases import PhraseWriter
+from wavetank.search.scenarios.command_sequences import PhraseWriter
 from wavetank.search.scenarios.player import Player
 
 

@@ -20,9 +20,9 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.assembled.raft import RAFT
 from wavetank.model.cluster.config import example_node
 from wavetank.model.cluster.failures import BreakWatch
+from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.servers import CrashServer, RestartServer
 from wavetank.model.cluster.users import AddNode
-from wavetank.model.cluster.work import CatchUp, Relist
 from wavetank.model.etcd.client_actions import Put, PutAll
 from wavetank.model.raft.group.rules import Cut, Sync, TimeOut
 from wavetank.search.hunts.request import HuntRequest

@@ -11,7 +11,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
-from wavetank.model.cluster.work import CatchUp, Receive
+from wavetank.model.cluster.process_actions import CatchUp, Receive
 from wavetank.search.walks.checkpoints import Checkpoint
 from wavetank.search.walks.delay_scheduler import ActionRoles, DelayScheduler
 from wavetank.search.walks.paced_walk import PacedWalk

@@ -11,7 +11,7 @@ from tests.external_data import needs
 from tests.paths import SHARED
 from wavetank.cli import main
 from wavetank.model.apiserver.release import CURRENT, RELEASES, V1_20
-from wavetank.selftest.conformance.kubernetes.over_http import serve_api_server
+from wavetank.selftest.conformance.kubernetes.http_replay import serve_api_server
 from wavetank.selftest.conformance.kubernetes.recording import RequestSequence, read_recording
 from wavetank.selftest.conformance.kubernetes.replay import replay_sequence
 

@@ -9,7 +9,7 @@ from tests.selftest.conformance.known_differences import RECORDED, complaints
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
-from wavetank.model.api.client_rules.walk import RULES, constraints
+from wavetank.model.api.client_rules.apply_constraints import RULES, constraints
 from wavetank.model.api.kinds import KINDS
 from wavetank.model.api.schema.openapi import struct
 from wavetank.selftest.conformance.json_lines import read_json_lines

@@ -69,7 +69,9 @@ def test_a_field_can_be_left_out_and_texts_for_people_stay() -> None:
     }
 
 
-@pytest.mark.parametrize("file", ["model/scheduler/filters.py", "model/controllers/endpoints.py"])
+@pytest.mark.parametrize(
+    "file", ["model/scheduler/filters.py", "model/controllers/endpoint_slices.py"]
+)
 def test_every_mistake_is_python_and_has_a_name_of_its_own(file: str) -> None:
     text = read_model_source(file)
     found = generate_mutations(file, text)
@@ -133,9 +135,11 @@ def test_the_tests_of_a_file_are_those_that_import_it() -> None:
 
 @pytest.mark.slow
 def test_a_recording_notices_a_mistake_only_if_the_model_agrees_with_it(tmp_path: Path) -> None:
-    every = sample_mutations(find_model_files(["model/controllers/budget.py"]), None, seed=0)
+    every = sample_mutations(find_model_files(["model/controllers/pdb_status.py"]), None, seed=0)
     wrong = next(each for each in every if each.kind == "max or min")
-    elsewhere = sample_mutations(find_model_files(["model/controllers/hints.py"]), 1, seed=0)[0]
+    elsewhere = sample_mutations(
+        find_model_files(["model/controllers/topology_hints.py"]), 1, seed=0
+    )[0]
     real = Path("tests/selftest/conformance/controllers/disruption_budget.jsonl")
     false = json.loads(real.read_text().splitlines()[0]) | {"id": "false"}
     false["expected"]["currentHealthy"] = 99
@@ -184,10 +188,10 @@ def test_what_nobody_notices_is_shown_as_a_diff(
         "run_oracle_in_subprocess",
         lambda case: [(case.mutations[0].id, MutantVerdict("", False))],
     )
-    command = ["bench", "mutants", "--files", "model/scheduler/scores.py", "--sample", "1"]
+    command = ["bench", "mutants", "--files", "model/scheduler/score_formulas.py", "--sample", "1"]
     assert main([*command, "--keep", str(tmp_path / "kept.jsonl")]) == 3
     said = capsys.readouterr().out
-    assert "(it changed no behaviour)" in said and "--- model/scheduler/scores.py" in said
+    assert "(it changed no behaviour)" in said and "--- model/scheduler/score_formulas.py" in said
 
 
 @pytest.mark.slow

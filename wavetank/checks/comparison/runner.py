@@ -9,12 +9,12 @@ from pathlib import Path
 from attrs import evolve, fields, frozen
 
 from wavetank.checks.comparison.dropped_fields import without_dropped_fields
-from wavetank.checks.comparison.judgement import judge_environment
+from wavetank.checks.comparison.environment_check import judge_environment
 from wavetank.checks.comparison.last_rendered import is_broken
 from wavetank.checks.comparison.pairing import Pair
-from wavetank.checks.comparison.retired import is_leftover
 from wavetank.checks.comparison.revision import Revision, read_revision
 from wavetank.checks.comparison.scope import ChangeScope
+from wavetank.checks.comparison.undeployed_files import is_leftover
 from wavetank.checks.comparison.unread import (
     damaged_files,
     dropped_parts,

@@ -11,9 +11,9 @@ from attrs import evolve
 
 from wavetank.checks.comparison.last_rendered import MAX_ANCESTORS, with_last_rendered
 from wavetank.checks.comparison.pairing import Pair, pair_environments
-from wavetank.checks.comparison.retired import without_retired
 from wavetank.checks.comparison.revision import Revision
 from wavetank.checks.comparison.scaffolds import without_scaffolds
+from wavetank.checks.comparison.undeployed_files import without_retired
 from wavetank.manifests.documents import Document, digest_of, relocate
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.repository import (

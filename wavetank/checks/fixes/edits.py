@@ -14,7 +14,7 @@ from wavetank.manifests.documents import relocate
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import read_built_in
-from wavetank.model.api.objects import as_stored, decode_object, encode_object
+from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
 
 
 @frozen

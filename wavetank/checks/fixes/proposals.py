@@ -25,9 +25,9 @@ from wavetank.manifests.inventory.container_settings import (
 )
 from wavetank.manifests.inventory.nodes import is_pinned, why_one_per_node
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, pod_of, scaler_of
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.wire import thaw
-from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.controllers.deployment_scaling import Strategy
 from wavetank.model.kubelet.probes import startup_probe
 
 SIDE_BY_SIDE = "if old and new pods can run side by side"

@@ -11,7 +11,7 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.fixes.edits import Edit, edit_manifests, edit_objects
 from wavetank.checks.isolated_trials import plan_trials
-from wavetank.checks.neighbourhood import neighbourhoods_of, only
+from wavetank.checks.object_dependencies import neighbourhoods_of, only
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.partitions import is_large
 from wavetank.checks.reproduction import reproduce_finding

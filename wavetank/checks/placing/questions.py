@@ -35,8 +35,8 @@ from wavetank.manifests.inventory.budgets import build_disruption_budgets
 from wavetank.manifests.inventory.demand import REVISION_LABELS, PodDemand
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.causes import nearest
-from wavetank.model.controllers.daemon_set.placing import surge
-from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.controllers.daemon_set.planning import surge
+from wavetank.model.controllers.deployment_scaling import Strategy
 
 ALL_WORKLOADS = "all"
 

@@ -1,7 +1,7 @@
 """Pods that ``feasible`` cannot place because the API server does not admit them.
 
 Covers the pods that workloads lack, the replacements of lost or evicted pods, and the new pods of
-a rollout. The decisions come from ``wavetank/manifests/inventory/creation.py``.
+a rollout. The decisions come from ``wavetank/manifests/inventory/pod_creation.py``.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from itertools import chain
 from wavetank.invariants.feasibility import Rollout
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.plurals import format_count
-from wavetank.manifests.inventory.creation import Creation, replica_set_of
 from wavetank.manifests.inventory.demand import PodDemand
+from wavetank.manifests.inventory.pod_creation import Creation, replica_set_of
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.pod import Pod
 

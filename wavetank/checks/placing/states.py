@@ -11,13 +11,13 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import Condition, KubeObject
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodStatus
-from wavetank.model.api.pod_sizes import counted_spec
 from wavetank.model.api.queries import Queries
-from wavetank.model.api.rows import KINDS
-from wavetank.model.same import recent
+from wavetank.model.api.resize_resources import counted_spec
+from wavetank.model.identity_cache import recent
 
 _UNREAD_KINDS = ("ControllerRevision", "Endpoints", "EndpointSlice", "Event", "Lease")
 _READ_KINDS = tuple(kind for kind in KINDS if kind not in _UNREAD_KINDS)

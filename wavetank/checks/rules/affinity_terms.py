@@ -29,7 +29,7 @@ from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.users import Apply
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 UNSATISFIABLE = FindingType(
     "affinity-unsatisfiable", "Required pod affinity selects no pods", is_blocking=True

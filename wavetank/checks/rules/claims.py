@@ -33,19 +33,19 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.manifests.read import Extent
 from wavetank.manifests.releases import releases_of
-from wavetank.model.api.carried import within
-from wavetank.model.api.claims import class_name
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import (
     PersistentVolumeClaim,
     PersistentVolumeClaimSpec,
 )
+from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.volume_binding import class_name
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Cordon, Scale
-from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.controllers.deployment_scaling import Strategy
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action
-from wavetank.model.same import once
 
 NO_VOLUME = FindingType(
     "pvc-unbound",

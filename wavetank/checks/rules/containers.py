@@ -32,13 +32,13 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.manifests.releases import releases_of
 from wavetank.manifests.repository.contents import PLACEHOLDER
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.probes import startup_probe
-from wavetank.model.kubelet.refusals import (
+from wavetank.model.kubelet.container_validation import (
     CONFIG_ERROR,
     INVALID_IMAGE,
     is_image_name,
     runs_as_forbidden_root,
 )
+from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 
 NEVER_RESTARTED = FindingType(

@@ -29,7 +29,7 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
-from wavetank.manifests.inventory.installation import BLANK_SECRET_VALUE
+from wavetank.manifests.inventory.initial_objects import BLANK_SECRET_VALUE
 from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
     class_references,
@@ -54,8 +54,8 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import once
 from wavetank.model.kubelet.references import Reference, in_volumes
-from wavetank.model.same import once
 
 MISSING_DEPENDENCY = FindingType(
     "missing-dependency",

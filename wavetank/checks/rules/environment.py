@@ -22,10 +22,10 @@ from wavetank.manifests.inventory.container_settings import (
     pod_spec_path,
 )
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.quantity import format_amount, parse_quantity
+from wavetank.model.api.untyped_fields import items_of, within
 
 DUPLICATE = FindingType("env-duplicate", "Environment variable is set twice")
 HEAP = FindingType("heap-exceeds-memory-limit", "Heap may outgrow the memory limit")

@@ -25,7 +25,7 @@ from wavetank.model.cluster.users import DeletePod
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds, sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.life import LEFT_AFTER_HOOK
+from wavetank.model.machines.container_timeline import LEFT_AFTER_HOOK
 
 GRACE_TOO_SHORT = FindingType("grace-period-too-short", "Shutdown outlasts the grace period")
 

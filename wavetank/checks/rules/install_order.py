@@ -23,7 +23,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.addresses import split_commands
 from wavetank.manifests.inventory.calls import Call, all_calls, pod_spec_path, script_of, waits
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
-from wavetank.manifests.inventory.installation import HELM_HOOK
+from wavetank.manifests.inventory.initial_objects import HELM_HOOK
 from wavetank.manifests.inventory.runtime_objects import creating_jobs
 from wavetank.manifests.inventory.workloads import (
     Workload,

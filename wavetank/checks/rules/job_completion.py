@@ -38,13 +38,13 @@ from wavetank.model.api.batch import CronJob, Job, JobSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.life import next_end
+from wavetank.model.machines.container_timeline import next_end
 
 SIDECAR = FindingType(
     "job-sidecar-never-exits", "Sidecar keeps a Job from completing", is_blocking=True

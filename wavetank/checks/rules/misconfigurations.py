@@ -46,9 +46,9 @@ from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.recovery import calm_round
 from wavetank.model.cluster.users import DeleteObject
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.controllers.autoscaling.metrics import USAGE
 from wavetank.model.controllers.deployment import DEPLOYMENT
 from wavetank.model.frozen_map import FrozenMap

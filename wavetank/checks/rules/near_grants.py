@@ -8,9 +8,9 @@ from typing import NamedTuple
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.permissions import ANY_NAME, account_name_of, policy_of
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.model.api.access import Binding
-from wavetank.model.api.carried import items_of
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.rbac import Binding
+from wavetank.model.api.untyped_fields import items_of
 from wavetank.model.apiserver.rbac import Access, allows, namespace_of_subject
 
 _WRITES = {"create", "update", "patch", "*"}

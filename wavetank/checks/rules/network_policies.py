@@ -34,13 +34,13 @@ from wavetank.manifests.inventory.calls import Call, all_calls, calls_in_secrets
 from wavetank.manifests.inventory.container_settings import is_database
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, selected_workloads
 from wavetank.manifests.releases import releases_of
-from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
+from wavetank.model.api.untyped_fields import items_of, within
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.services import policy
+from wavetank.model.services import network_policy as policy
 from wavetank.model.services.ingress import port_of, ways_of
-from wavetank.model.services.policy import EGRESS, INGRESS, Denial, Peer
+from wavetank.model.services.network_policy import EGRESS, INGRESS, Denial, Peer
 from wavetank.model.services.resolver import why_not_cluster_dns
 
 BLOCKS_CALL = FindingType(

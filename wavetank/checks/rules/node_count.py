@@ -14,7 +14,7 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.nodes import why_one_per_node
 from wavetank.manifests.inventory.workloads import kind_and_key_of, workloads_of
-from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.controllers.deployment_scaling import Strategy
 
 SPARE_NODE = FindingType("rollout-needs-spare-node", "Rollout needs a spare node")
 

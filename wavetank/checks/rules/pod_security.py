@@ -14,8 +14,8 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import pod_spec_path
-from wavetank.manifests.inventory.creation import is_unapplied
-from wavetank.manifests.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.initial_objects import as_initial_object
+from wavetank.manifests.inventory.pod_creation import is_unapplied
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
@@ -34,8 +34,8 @@ from wavetank.model.apiserver.admission.pod_security import (
     standard_of,
 )
 from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
-from wavetank.model.cluster.work import CatchUp
 
 INVALID_LABEL = FindingType(
     "pod-security-label-invalid", "Pod Security label is invalid", is_blocking=True

@@ -28,8 +28,8 @@ from wavetank.manifests.inventory.container_settings import (
 )
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests.releases import releases_of
-from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, PodSpec
+from wavetank.model.api.untyped_fields import within
 from wavetank.model.machines.behaviour import Behaviour
 
 PORT_CLASH = FindingType(

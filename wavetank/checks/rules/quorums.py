@@ -24,8 +24,8 @@ from wavetank.manifests.inventory.container_settings import (
     image_name_of,
 )
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, workloads_of
-from wavetank.model.api.carried import within
 from wavetank.model.api.pod import Container, Probe
+from wavetank.model.api.untyped_fields import within
 from wavetank.model.cluster.containers import PODS_NEEDED
 from wavetank.model.frozen_map import FrozenMap
 

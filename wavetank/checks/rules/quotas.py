@@ -24,8 +24,8 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.admission import Admission
-from wavetank.manifests.inventory.creation import is_unapplied
-from wavetank.manifests.inventory.installation import as_initial_object
+from wavetank.manifests.inventory.initial_objects import as_initial_object
+from wavetank.manifests.inventory.pod_creation import is_unapplied
 from wavetank.manifests.inventory.quotas import QuotaLedger, format_quota_amount
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -38,8 +38,8 @@ from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.admission.pod_security import standard_of
 from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
-from wavetank.model.cluster.work import CatchUp
 
 QUOTA_REJECTS_OBJECTS = FindingType(
     "quota-rejects-objects",

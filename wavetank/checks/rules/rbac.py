@@ -32,9 +32,9 @@ from wavetank.manifests.inventory.permissions import (
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.manifests.releases import releases_of
 from wavetank.manifests.unmodelled_kinds import may_create_pods
-from wavetank.model.api.access import Binding
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.rbac import Binding
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.apiserver.rbac import Access, namespace_of_subject, role_ref
 
 MISSING_ROLE = FindingType(

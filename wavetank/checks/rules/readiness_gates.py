@@ -29,7 +29,7 @@ from wavetank.manifests.inventory.workloads import (
 from wavetank.model.api.meta import condition, is_deleting
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.apiserver.rbac import Access
-from wavetank.model.kubelet.reporting import gates_of
+from wavetank.model.kubelet.status_manager import gates_of
 
 GATE_CLOSED = FindingType("readiness-gate-closed", "Readiness gate never opens", is_blocking=True)
 

@@ -36,9 +36,9 @@ from wavetank.manifests.inventory.workloads import (
     with_replicas_at_most,
     workloads_of,
 )
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.pod import Container, PodSpec, Probe
 from wavetank.model.api.service import Service
-from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
+from wavetank.checks.capacity_shortages import restate_reasons
 from wavetank.checks.experiment import (
     Experiment,
     ExperimentStep,
@@ -24,7 +25,6 @@ from wavetank.checks.rules.operations import (
     ROLLOUT_STUCK,
     allow_unavailable,
 )
-from wavetank.checks.shortages import restate_reasons
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -55,9 +55,9 @@ from wavetank.manifests.inventory.workloads import (
     workloads_of,
 )
 from wavetank.model.api.service import Service
-from wavetank.model.controllers.daemon_set.placing import surge
-from wavetank.model.controllers.scaling import Strategy
-from wavetank.model.same import once
+from wavetank.model.controllers.daemon_set.planning import surge
+from wavetank.model.controllers.deployment_scaling import Strategy
+from wavetank.model.identity_cache import once
 
 PAUSED = FindingType(
     "deployment-paused", "Deployment is paused", "a deployment is paused", is_blocking=True

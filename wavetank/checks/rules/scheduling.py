@@ -8,6 +8,7 @@ from copy import copy
 
 from attrs import evolve
 
+from wavetank.checks.capacity_shortages import is_about_capacity, restate_reasons
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
@@ -19,7 +20,6 @@ from wavetank.checks.rules.operations import UNPLACEABLE
 from wavetank.checks.rules.port_clashes import check_host_ports
 from wavetank.checks.rules.preemption import AVOID_PREEMPTION, PREEMPTION
 from wavetank.checks.rules.rollouts import check_rollouts
-from wavetank.checks.shortages import is_about_capacity, restate_reasons
 from wavetank.checks.small_cluster import estimate_pods
 from wavetank.invariants.feasibility import (
     FeasibilityResult,

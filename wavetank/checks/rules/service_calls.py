@@ -39,10 +39,10 @@ from wavetank.manifests.inventory.container_settings import (
 from wavetank.manifests.inventory.similar_names import has_inner_words, is_typo, stem_of
 from wavetank.manifests.inventory.workloads import all_pod_sources, selected_workloads
 from wavetank.manifests.releases import releases_of
-from wavetank.model.api.carried import within
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service
-from wavetank.model.same import once
+from wavetank.model.api.untyped_fields import within
+from wavetank.model.identity_cache import once
 from wavetank.model.services.cluster_dns import ZONE
 from wavetank.model.services.resolver import DOMAIN, why_not_cluster_dns
 

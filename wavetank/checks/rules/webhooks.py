@@ -27,23 +27,23 @@ from wavetank.manifests.inventory.workloads import (
     pod_of,
     selected_workloads,
 )
-from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.coordination import Lease
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.meta import ObjectMeta, key_of, names_in_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
-from wavetank.model.api.wire import Rest
-from wavetank.model.apiserver.admission.about import CREATE, UPDATE, About
-from wavetank.model.apiserver.admission.behaviour import ANNOTATION
-from wavetank.model.client.candidacy import LEADER_LEASES
+from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.apiserver.admission.attributes import CREATE, UPDATE, About
+from wavetank.model.apiserver.admission.simulated_webhooks import ANNOTATION
+from wavetank.model.client.election_state import LEADER_LEASES
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply, DeletePod
-from wavetank.model.cluster.work import CatchUp
-from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.controllers.endpoint_slices import ENDPOINTS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.services.policy import NAME_LABEL
+from wavetank.model.services.network_policy import NAME_LABEL
 
 DEADLOCK = FindingType(
     "webhook-deadlock", "Admission webhook blocks its own pods", "a webhook keeps its own pods out"

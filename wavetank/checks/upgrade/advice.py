@@ -36,12 +36,12 @@ from wavetank.manifests.adapters.gateway_api import ROUTES, service_backends
 from wavetank.manifests.adapters.gateway_listeners import referent
 from wavetank.manifests.adapters.keda import SCALED_OBJECT, rivals_of
 from wavetank.manifests.adapters.translation import inputs_of
-from wavetank.manifests.inventory.installation import HELM_HOOK
+from wavetank.manifests.inventory.initial_objects import HELM_HOOK
 from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads
-from wavetank.model.api.claims import class_name
-from wavetank.model.api.objects import encode_object
-from wavetank.model.apiserver.admission.about import UPDATE, About
-from wavetank.model.apiserver.admission.growing_claims import may_grow
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.volume_binding import class_name
+from wavetank.model.apiserver.admission.attributes import UPDATE, About
+from wavetank.model.apiserver.admission.pvc_resize import may_grow
 from wavetank.model.apiserver.watch_cache import Cached
 
 _FIXED_IN_STATEFUL_SET = ("selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy")

@@ -14,7 +14,7 @@ from wavetank.checks.upgrade.plan import Change, Upgrade
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.installation import as_initial_object, as_installed
+from wavetank.manifests.inventory.initial_objects import as_initial_object, as_installed
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
@@ -25,9 +25,9 @@ from wavetank.manifests.inventory.placeholders import (
 )
 from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.inventory.workloads import kind_and_key_of, with_replicas_at_most
-from wavetank.model.api.claims import DEFAULT_CLASS, class_name
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.storage import StorageClass
+from wavetank.model.api.volume_binding import DEFAULT_CLASS, class_name
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch

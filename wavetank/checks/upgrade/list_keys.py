@@ -11,9 +11,9 @@ from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.patches import manifest_of
 from wavetank.checks.upgrade.plan import Entry, Upgrade
 from wavetank.model.api.kinds import kind_named
-from wavetank.model.api.schema.shapes import Shape, shape_of
-from wavetank.model.apiserver.by_shape import element_of, indistinct
-from wavetank.model.apiserver.custom import struct_of_row
+from wavetank.model.api.schema.merge_schema import Shape, shape_of
+from wavetank.model.apiserver.custom_resources import struct_of_row
+from wavetank.model.apiserver.structured_merge import element_of, indistinct
 
 
 def check_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:

@@ -13,7 +13,7 @@ from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.plan import Upgrade, entries_of
 from wavetank.manifests.inventory.permissions import ANY_NAME, account_name_of, is_allowed, user_of
 from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
-from wavetank.model.api.access import Binding, User
+from wavetank.model.api.rbac import Binding, User
 from wavetank.model.apiserver.rbac import Access, Policy
 
 _OBSOLETE = ("podsecuritypolicies",)

@@ -11,7 +11,7 @@ from base64 import b64encode
 from typing import Any
 
 from wavetank.checks.upgrade.plan import Entry
-from wavetank.manifests.inventory.installation import (
+from wavetank.manifests.inventory.initial_objects import (
     BLANK_SECRET_VALUE,
     JOB_UID_LABELS,
     SCHEDULING_GATES,
@@ -20,8 +20,8 @@ from wavetank.manifests.inventory.installation import (
 from wavetank.model.api.json_text import json_object
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import encode_object
-from wavetank.model.apiserver.custom import struct_of_row
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.apiserver.custom_resources import struct_of_row
 from wavetank.model.apiserver.last_applied import ANNOTATION
 from wavetank.model.apiserver.strategic_merge_patch import RETAIN
 from wavetank.model.cluster.edits import ObjectPatch

@@ -21,14 +21,14 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_stand_ins
 from wavetank.manifests.dump import read_dump
-from wavetank.manifests.inventory.installation import HELM_HOOK, is_initial_object
+from wavetank.manifests.inventory.initial_objects import HELM_HOOK, is_initial_object
 from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import PREREQUISITE_KINDS, in_canonical_order
 from wavetank.manifests.resource import Resource
-from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import controller_of
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.volume_attachment import claims_of
 
 TOOLS = {
     "helm": "helm upgrade",

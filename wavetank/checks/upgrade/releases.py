@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.checks.neighbourhood import Neighbourhoods, only
+from wavetank.checks.object_dependencies import Neighbourhoods, only
 from wavetank.checks.upgrade.patches import manifest_of
 from wavetank.checks.upgrade.plan import Entry, Upgrade, entries_of, plan_between
 from wavetank.invariants.operations.upgrades import refers_to

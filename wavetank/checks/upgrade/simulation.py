@@ -34,7 +34,7 @@ from wavetank.invariants.statements import (
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
 from wavetank.manifests.inventory.workloads import pod_of, workloads_of
 from wavetank.model.api.meta import key_of
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of
 

@@ -15,16 +15,16 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.apiserver.watch_cache import streams_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.cluster.cluster_import import SERVER
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.taken_over import SERVER
 from wavetank.model.cluster.users import AddNode, Apply
-from wavetank.model.cluster.work import Receive, Reconcile, Send
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Observation
 from wavetank.model.kubelet.kubelet import HEARTBEAT, kubelet_of
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MAX_TRACE_STEPS = 3_000
 """The number of steps up to which a run keeps its actions for a trace."""

@@ -18,7 +18,6 @@ from wavetank.checks.whatif.problems import (
     find_warnings,
     has_succeeded,
 )
-from wavetank.checks.whatif.recording import record_trace
 from wavetank.checks.whatif.result import (
     Blocker,
     ScheduleStep,
@@ -27,6 +26,7 @@ from wavetank.checks.whatif.result import (
     abbreviate_names,
 )
 from wavetank.checks.whatif.simulation import SimulatedCluster
+from wavetank.checks.whatif.trace_recording import record_trace
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.assumptions import ASSUME_UNMANAGED_MOVE
 from wavetank.manifests.inventory.devices import list_unknown

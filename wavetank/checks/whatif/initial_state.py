@@ -30,27 +30,27 @@ from wavetank.manifests.inventory.admission import security_annotations
 from wavetank.manifests.inventory.new_pods import replacement_spec_of, review_replacement
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner
 from wavetank.model.api.batch import Job, JobSpec
-from wavetank.model.api.claims import class_of, with_claim
 from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.objects import as_stored
+from wavetank.model.api.object_codec import as_stored
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate, Probe
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import Overhead, RuntimeClass
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.api.storage import PersistentVolume
-from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.volume_binding import class_of, with_claim
 from wavetank.model.api.workloads import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
+from wavetank.model.cluster.cluster_import import sandbox_of
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.taken_over import sandbox_of
-from wavetank.model.controllers.binding import BINDER, BOUND, provisioned
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.job.controller import JOB
+from wavetank.model.controllers.persistent_volume import BINDER, BOUND, provisioned
 from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.revisions import HASH, new_revision, patch_of
@@ -63,7 +63,7 @@ from wavetank.model.kubelet.status import reported_status
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.machines.machine import Machine
 from wavetank.model.scheduler.scheduler import SCHEDULER
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 WORKLOAD_LABEL = "wavetank.example/workload"
 """The label by which a generated workload selects exactly its own pods."""

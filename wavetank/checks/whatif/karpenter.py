@@ -29,9 +29,9 @@ from wavetank.model.api.node import IS_READY, Node, NodeSpec, NodeStatus
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount
 from wavetank.model.api.selectors import Requirement, Taint, satisfies
-from wavetank.model.controllers.scaling import resolve_int_or_percent
+from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.decision import decide
+from wavetank.model.scheduler.node_selection import decide
 from wavetank.model.scheduler.snapshot import NodeInfo, pod_requests, with_node, with_pods
 from wavetank.model.scheduler.spread import HOSTNAME
 

@@ -31,13 +31,12 @@ from wavetank.manifests.inventory.assumptions import (
     ASSUME_TERMINATED,
     find_assumptions,
 )
-from wavetank.manifests.inventory.creation import is_unapplied
 from wavetank.manifests.inventory.devices import (
     device_objects,
     has_known_devices,
     list_device_assumptions,
 )
-from wavetank.manifests.inventory.installation import without_idle_hooks
+from wavetank.manifests.inventory.initial_objects import without_idle_hooks
 from wavetank.manifests.inventory.new_pods import (
     admitted_spec_of,
     create_missing_daemon_pods,
@@ -49,23 +48,24 @@ from wavetank.manifests.inventory.nodes import (
     describe_generated_nodes,
     get_or_generate_nodes,
 )
+from wavetank.manifests.inventory.pod_creation import is_unapplied
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner, PodIndex
 from wavetank.manifests.inventory.volumes import with_claims_of
 from wavetank.manifests.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads
 from wavetank.manifests.unmodelled_kinds import NODE_POOL
-from wavetank.model.api.carried import items_of
 from wavetank.model.api.devices import DEVICE_KINDS
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.pod_sizes import at_counted_size
+from wavetank.model.api.resize_resources import at_counted_size
 from wavetank.model.api.selectors import LabelSelector, Taint, matches
-from wavetank.model.cluster.taken_over import is_silent
+from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.cluster.cluster_import import is_silent
+from wavetank.model.identity_cache import Same
 from wavetank.model.kubelet.static_pods import MIRROR
-from wavetank.model.same import Same
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.scheduler.decision import AT_LEAST
 from wavetank.model.scheduler.memory import DEFAULT
+from wavetank.model.scheduler.node_selection import AT_LEAST
 from wavetank.model.scheduler.queue import profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME

@@ -11,13 +11,13 @@ from collections.abc import Mapping
 from wavetank.invariants.feasibility.problem import node_terms_of
 from wavetank.manifests.inventory.admission import with_resources
 from wavetank.model.api.affinity import Affinity, NodeAffinity, NodeSelector
-from wavetank.model.api.carried import items_of
 from wavetank.model.api.container_validation import may_be_overcommitted
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.pod import Container, ContainerPort, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.selectors import NodeSelectorTerm, Requirement
-from wavetank.model.api.wire import Rest
-from wavetank.model.apiserver.admission.limits import limits_of
+from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.apiserver.admission.limit_ranger import limits_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import host_ports

@@ -23,17 +23,18 @@ from wavetank.invariants.statements import (
 from wavetank.manifests.inventory.new_pods import review_replacement
 from wavetank.manifests.inventory.pod_index import Owner, PodIndex
 from wavetank.manifests.inventory.volumes import bind_claim
-from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import READY, Pod, PodStatus
 from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.volume_attachment import claims_of
 from wavetank.model.apiserver.eviction import can_ignore_budgets, disruption_refused, may_go_unready
-from wavetank.model.cluster.taken_over import is_silent
-from wavetank.model.controllers.budget import disruptions_allowed
+from wavetank.model.cluster.cluster_import import is_silent
+from wavetank.model.controllers.pdb_status import disruptions_allowed
 from wavetank.model.controllers.stateful_set.members import ordinal_of
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.decision import AT_LEAST, decide
+from wavetank.model.scheduler.node_aggregates import Nodes, changed
+from wavetank.model.scheduler.node_selection import AT_LEAST, decide
 from wavetank.model.scheduler.preemption import Preemption, best
 from wavetank.model.scheduler.profile import prepared
 from wavetank.model.scheduler.queue import is_held_back
@@ -45,7 +46,6 @@ from wavetank.model.scheduler.snapshot import (
     with_pods,
     without_pod,
 )
-from wavetank.model.scheduler.tally import Nodes, changed
 
 READY_STATUS, UNREADY_STATUS, PENDING_STATUS = (
     PodStatus("Running", (Condition(READY),)),

@@ -17,13 +17,13 @@ from wavetank.manifests.inventory.attachments import needs_attachment
 from wavetank.manifests.inventory.budgets import describe_limit
 from wavetank.manifests.inventory.pod_index import Owner, PodIndex
 from wavetank.manifests.inventory.quotas import format_quota_amount
-from wavetank.model.api.attachment import claims_of
-from wavetank.model.api.carried import items_of
-from wavetank.model.api.claims import modes_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_amount
-from wavetank.model.cluster.taken_over import is_silent
+from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.api.volume_binding import modes_of
+from wavetank.model.cluster.cluster_import import is_silent
 from wavetank.model.scheduler.snapshot import pod_requests
 
 WITHIN_LIMIT_RANGE = "set requests and limits within the namespace's LimitRange"

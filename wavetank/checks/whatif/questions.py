@@ -9,7 +9,8 @@ from functools import partial
 
 from attrs import frozen
 
-from wavetank.checks.whatif import drains, losses, scaling
+from wavetank.checks.whatif import drains, scaling
+from wavetank.checks.whatif import node_loss as losses
 from wavetank.checks.whatif.evaluation import Evaluation
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.result import abbreviate_names
@@ -18,8 +19,8 @@ from wavetank.manifests.inventory.budgets import KINDS_WITHOUT_SCALE
 from wavetank.manifests.inventory.new_pods import MAX_NEW_PODS
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.apiserver.selecting import BadSelector, parse_labels
-from wavetank.model.controllers.scaling import resolve_int_or_percent
+from wavetank.model.apiserver.query_selectors import BadSelector, parse_labels
+from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
 
 VERBS = ("drain", "upgrade", "lose", "scale", "add", "remove")
 KIND_ABBREVIATIONS = {"deploy": "deployment", "sts": "statefulset", "rs": "replicaset"}

@@ -31,10 +31,10 @@ from wavetank.model.cluster.containers import BecomeReady, FinishContainer, Stop
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.servers import Compact
 from wavetank.model.cluster.users import Cordon, DeletePod, Drain, RemoveNode, Uncordon
-from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.job.controller import JOB
+from wavetank.model.controllers.persistent_volume import BINDER
 from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET

@@ -5,10 +5,10 @@ from __future__ import annotations
 from wavetank.invariants.statements import Reason, facts_of, state
 from wavetank.model.api.pod import Pod
 from wavetank.model.scheduler.affinity import TOO_FAR
-from wavetank.model.scheduler.decision import decide
 from wavetank.model.scheduler.filters import short_of
+from wavetank.model.scheduler.node_selection import decide
 from wavetank.model.scheduler.profile import Profile, first_refusal, prepared
-from wavetank.model.scheduler.refusal import explain
+from wavetank.model.scheduler.rejection import explain
 from wavetank.model.scheduler.snapshot import Snapshot
 
 _BY_PLUGIN = {

@@ -14,8 +14,8 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.apiserver.requests import Request, Response
-from wavetank.model.client import asks
 from wavetank.model.client import controller as present
+from wavetank.model.client import effects as asks
 from wavetank.model.client.view import View
 from wavetank.model.interface import Observation
 

@@ -22,14 +22,14 @@ from importlib import import_module
 from threading import Lock
 from types import CodeType, FunctionType, ModuleType
 
-from wavetank.core.conditions.compiled import CompiledModule, compiled_module
+from wavetank.core.conditions.compile_cache import CompiledModule, compiled_module
 from wavetank.core.conditions.goals import SIZES, Goal, goals_of
 from wavetank.core.conditions.runtime import HitLog, probe_globals
 
 _COMPONENTS = "controllers scheduler kubelet machines client cluster apiserver"
 _API_HELPERS = (
-    "affinity batch claims container_status daemon_set endpoints meta node pod pod_requests policy "
-    "quota resizing selectors service stateful_set storage workloads"
+    "affinity batch container_status daemon_set endpoints meta node pod pod_requests pod_resize "
+    "policy quota selectors service stateful_set storage volume_binding workloads"
 )
 
 KUBERNETES_PACKAGES = (

@@ -15,8 +15,8 @@ from wavetank.core.support.errors import BadInput
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.plugin import PROGRAMS, Plugin, Wait
 from wavetank.model.scheduler.profile import CURRENT
-from wavetank.model.scheduler.refusal import Refusal
-from wavetank.model.scheduler.scores import MAX_NODE_SCORE
+from wavetank.model.scheduler.rejection import Refusal
+from wavetank.model.scheduler.score_formulas import MAX_NODE_SCORE
 
 PARAMETERS_BY_POINT = {
     "pre_enqueue": ("pod",),

@@ -29,7 +29,7 @@ from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
 from wavetank.model.api.kind_names import QueryError
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.cast import KUBELET
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.digest import digest
 from wavetank.model.faults import BUILT_IN_FAULTS, Faults, fault_label, snake_case
 from wavetank.model.interface import Action, Component, Model, Observation, Row, Rule, Schedule

@@ -21,15 +21,15 @@ from wavetank.core.runs.outages import Outages
 from wavetank.invariants.deadlines.fair_time import MAX_ELECTION_ROUNDS, only_retried
 from wavetank.invariants.deadlines.repairs import plane_of, repairs_of
 from wavetank.invariants.deadlines.timers import events_in, has_changed, last_poll_in
-from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PASSING_WITH_LEADERS, PassTime, PassUntilDue, due_in
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.cluster.leadership import elects
+from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.recovery import action_for_each, calm_round, happenings
-from wavetank.model.cluster.work import CatchUp, Relist
 from wavetank.model.interface import Action, Model
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MAX_FUTILE_PASSES = 3
 """Number of successive passes without an effect, after which the processes count as idle.

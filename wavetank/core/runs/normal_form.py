@@ -18,13 +18,13 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.runs.attempts import ShrinkAttempts
 from wavetank.core.runs.run import Run, describe_unknown_value, why_not_enabled
+from wavetank.core.runs.shrink_attempts import ShrinkAttempts
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model
 from wavetank.model.renaming import renamed
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 COUNT_FIELDS = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
 """Configuration fields that count participants, each with its minimum."""

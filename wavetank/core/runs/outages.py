@@ -14,7 +14,7 @@ from wavetank.invariants.deadlines.repairs import all_repairs, plane_of, uid_of_
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.failures import SlowAnswer
-from wavetank.model.cluster.work import CatchUp, Relist
+from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.interface import Action, Model
 
 

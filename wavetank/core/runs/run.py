@@ -30,8 +30,8 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import Same, once
 from wavetank.model.interface import Action, Model, NotEnabled, Observation, Row, Rule, Transition
-from wavetank.model.same import Same, once
 
 W = TypeVar("W")
 

@@ -20,7 +20,6 @@ from typing import Any, Generic, TypeVar
 
 import attrs
 
-from wavetank.core.runs.attempts import ShrinkAttempts, ShrinkTimeout
 from wavetank.core.runs.normal_form import (
     canonicalize_names,
     drop_members,
@@ -31,6 +30,7 @@ from wavetank.core.runs.normal_form import (
     use_simpler_kinds,
 )
 from wavetank.core.runs.run import Run
+from wavetank.core.runs.shrink_attempts import ShrinkAttempts, ShrinkTimeout
 from wavetank.model.interface import Action, Model, Schedule
 from wavetank.model.values import frozen
 

@@ -19,9 +19,9 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.api.structural.cel_validation import Failed, Formatted, Maybe, Rules
 from wavetank.model.api.structural.formats import is_of_format
 from wavetank.model.api.structural.patterns import may_match
-from wavetank.model.api.structural.rules import Failed, Formatted, Maybe, Rules
 
 _STRING_LITERALS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
 _FUNCTION_CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")

@@ -29,7 +29,7 @@ def check_config(layer: Model[Any], config: Any, where: str) -> None:
 
 def _check_databases(objects: Any, where: str) -> None:
     """Check the fields that the example operator computes with. Their kind has no schema."""
-    from wavetank.model.controllers.databases import DATABASE
+    from wavetank.model.controllers.database_operator import DATABASE
 
     for position, obj in enumerate(objects):
         for name in ("members", "gigabytes") if obj.kind == DATABASE else ():

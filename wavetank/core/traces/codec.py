@@ -19,15 +19,15 @@ from typing import Any
 import attrs
 
 from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
-from wavetank.model.annotated import without_sort
 from wavetank.model.api.codec import Undecodable, filled
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.api.kind_table import ROWS
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.objects import decode_object, encode_object, row_of
-from wavetank.model.api.rows import ROWS
+from wavetank.model.api.object_codec import decode_object, encode_object, row_of
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stored_names import stored_name
+from wavetank.model.type_structure import without_sort
 
 _API_CLASSES = frozenset(row.cls for row in ROWS)
 _SURROGATE = re.compile(r"[\ud800-\udfff]")

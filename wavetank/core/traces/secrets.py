@@ -21,7 +21,7 @@ from wavetank.core.traces.tokens import without_tokens
 from wavetank.core.traces.trace import Trace
 from wavetank.model.api.config import Secret
 from wavetank.model.api.json_text import json_object
-from wavetank.model.apiserver.admission.recorded import WebhookReply
+from wavetank.model.apiserver.admission.recorded_replies import WebhookReply
 from wavetank.model.apiserver.last_applied import ANNOTATION as LAST_APPLIED
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap

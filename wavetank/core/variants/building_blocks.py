@@ -12,14 +12,14 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscalerSpec,
     ScaleTarget,
 )
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, OwnerReference
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
-from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 DEPLOYMENT_CONTROLLERS = ("deployment-controller", "replicaset-controller", "scheduler")
 """The components needed to run a Deployment."""

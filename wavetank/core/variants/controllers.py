@@ -30,17 +30,17 @@ from wavetank.model.api.daemon_set import (
     DaemonSetUpdateStrategy,
     NodeByNode,
 )
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Container, ContainerPort, Pod, ResourceRequirements
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
 from wavetank.model.controllers.autoscaling.metrics import USAGE
+from wavetank.model.controllers.deployment_scaling import Strategy
 from wavetank.model.controllers.new_replica_set import ROLLBACK, new_replica_set
-from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.frozen_map import FrozenMap
 
 FAULTS = {

@@ -22,6 +22,7 @@ from wavetank.model.api.autoscaling import (
 )
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node, NodeSpec, NodeStatus
@@ -38,7 +39,6 @@ from wavetank.model.api.quota import PriorityClass, ResourceQuota
 from wavetank.model.api.selectors import LabelSelector, Taint, Toleration
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet, StatefulSetSpec
-from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.api.workloads import Deployment, DeploymentStrategy
 from wavetank.model.assembled.kube import STOCK
 from wavetank.model.cluster.config import (

@@ -12,8 +12,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.model.api.codec import decode, filled
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.rows import KINDS
 from wavetank.model.cluster.config import DEFAULT_FAULTS, GIB, KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour

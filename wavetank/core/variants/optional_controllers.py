@@ -34,6 +34,7 @@ from wavetank.model.api.daemon_set import (
     DaemonSetUpdateStrategy,
     NodeByNode,
 )
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node, NodeSpec
@@ -55,7 +56,6 @@ from wavetank.model.api.storage import (
     PersistentVolumeSpec,
     StorageClass,
 )
-from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.cluster.config import (
     DEFAULT_FAULTS,
     GIB,
@@ -64,11 +64,11 @@ from wavetank.model.cluster.config import (
     example_node,
     web_deployment,
 )
-from wavetank.model.controllers.databases import database
+from wavetank.model.controllers.database_operator import database
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
-from wavetank.model.sorts import NodeName
+from wavetank.model.semantic_types import NodeName
 
 WEB = FrozenMap({"app": "web"})
 JOB_CONTROLLERS = ("job-controller", "scheduler", "batch-garbage-collector")

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.quota import ResourceQuota
-from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig, web_deployment
 from wavetank.model.evolve import evolve

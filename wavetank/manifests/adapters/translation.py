@@ -14,7 +14,7 @@ from wavetank.manifests.documents import relocate
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import Manifests, read_built_in
 from wavetank.manifests.resource import Problem, Resource, StandIn
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 
 _Key = tuple[str, str, str]
 _Entry = tuple[Any, SourceLocation]

@@ -26,24 +26,24 @@ from wavetank.invariants.statements import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import namespace_labels, resolve_namespace_selectors
-from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.label_keys import affinity_with_label_keys
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.objects import as_stored
+from wavetank.model.api.object_codec import as_stored
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.apiserver.admission import chain, config
-from wavetank.model.apiserver.admission.about import CREATE, About
-from wavetank.model.apiserver.admission.hooks import is_for
+from wavetank.model.apiserver.admission.attributes import CREATE, About
 from wavetank.model.apiserver.admission.lifecycle import is_terminating
-from wavetank.model.apiserver.admission.limits import amounts_in
+from wavetank.model.apiserver.admission.limit_ranger import amounts_in
 from wavetank.model.apiserver.admission.pod_security import PRIVILEGED, standard_of
 from wavetank.model.apiserver.admission.priority import class_of
-from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
+from wavetank.model.apiserver.admission.webhook_requests import is_for
+from wavetank.model.apiserver.effects import FromCache, Part, SomeFromCache
+from wavetank.model.apiserver.handler_options import Terms
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.strictness import causes_of_sent
-from wavetank.model.apiserver.terms import Terms
+from wavetank.model.apiserver.strict_validation import causes_of_sent
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.etcd.requests import KeyValue, RangeReply
 from wavetank.model.evolve import evolve

@@ -13,10 +13,10 @@ from attrs import evolve
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.placeholders import PLACEHOLDER_PROVISIONER
 from wavetank.manifests.releases import releases_of
-from wavetank.model.api.attachment import NOT_ATTACHED, is_attachable
-from wavetank.model.api.carried import text_of, within
-from wavetank.model.api.claims import BY_HAND, DEFAULT_CLASS, class_name
 from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.api.untyped_fields import text_of, within
+from wavetank.model.api.volume_attachment import NOT_ATTACHED, is_attachable
+from wavetank.model.api.volume_binding import BY_HAND, DEFAULT_CLASS, class_name
 
 UNATTACHED_STORAGE = re.compile(
     r"^(?!.*(iscsi|nvmeof|longhorn|rbd|profile))"

@@ -18,7 +18,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from wavetank.model.apiserver.eviction import may_go_unready
-from wavetank.model.controllers import budget as arithmetic
+from wavetank.model.controllers import pdb_status as arithmetic
 
 KINDS_WITHOUT_SCALE = ("DaemonSet", "Node", "Job")
 

@@ -26,8 +26,8 @@ from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod
+from wavetank.model.identity_cache import once
 from wavetank.model.kubelet.references import in_volumes
-from wavetank.model.same import once
 from wavetank.model.services.resolver import DOMAIN, is_host_alias
 
 MAX_TEXT = 100_000

@@ -7,7 +7,7 @@ from itertools import groupby
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.repository.setup_steps import INSTRUCTIONS
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 _SINGLE_NODE = re.compile(
     r"(?i)\b(single|one|1)[- ]node\W+(\w+\W+){0,2}(cluster|k[038]s|kube|talos)"

@@ -10,7 +10,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.devices import device_objects
 from wavetank.manifests.inventory.failing_containers import failing_images
-from wavetank.manifests.inventory.installation import (
+from wavetank.manifests.inventory.initial_objects import (
     as_initial_object,
     as_installed,
     is_initial_object,

@@ -10,7 +10,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 _DATABASE_IMAGES = re.compile(
     r"(redis|valkey|keydb|postgres(ql)?|timescaledb|postgis|mysql|mariadb|percona|mongo(db)?|etcd"

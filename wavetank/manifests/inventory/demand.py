@@ -32,22 +32,22 @@ from wavetank.invariants.feasibility.problem import (
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.admission import SHAPE_FIELDS, Admission
-from wavetank.manifests.inventory.creation import Creation, PodCreator, is_unapplied
 from wavetank.manifests.inventory.devices import DeviceResources
 from wavetank.manifests.inventory.placeholders import generate_storage_classes
+from wavetank.manifests.inventory.pod_creation import Creation, PodCreator, is_unapplied
 from wavetank.manifests.inventory.workloads import (
     REPLICATED_KINDS,
     Workload,
     all_workloads,
     daemon_sets_of,
 )
+from wavetank.model.api.json_mapping import freeze, thaw
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import READY, Pod, PodStatus, is_active, is_terminal
-from wavetank.model.api.pod_sizes import at_counted_size
+from wavetank.model.api.resize_resources import at_counted_size
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.api.wire import freeze, thaw
-from wavetank.model.cluster.taken_over import is_silent
+from wavetank.model.cluster.cluster_import import is_silent
 from wavetank.model.controllers.daemon_set.nodes import STOOD
 from wavetank.model.frozen_map import FrozenMap
 

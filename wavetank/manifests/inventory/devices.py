@@ -23,11 +23,11 @@ from wavetank.model.api.devices import (
     ResourceSlice,
     claim_references,
 )
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, Unread, controller_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import is_terminal
-from wavetank.model.api.wire import freeze
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 from wavetank.model.scheduler.devices import Devices, Reference, devices_of, references_of
 
 MAX_GENERATED_DEVICES = 128

@@ -14,7 +14,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.manifests.resource import Resource
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 
 class GeneratedSecret(NamedTuple):

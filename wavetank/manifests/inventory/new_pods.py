@@ -17,7 +17,7 @@ from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.controllers.daemon_set.nodes import should_run, stood_by
 from wavetank.model.controllers.stateful_set import claims, members
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 MAX_NEW_PODS = 150_000
 """The limit for one workload: as many pods as Kubernetes supports in a cluster."""

@@ -16,12 +16,12 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, pod_of
-from wavetank.model.api.claims import can_be_on, node_terms
 from wavetank.model.api.label_validation import key_is_good
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import format_amount
 from wavetank.model.api.selectors import NodeSelectorTerm, matches, node_affinity_matches
+from wavetank.model.api.volume_binding import can_be_on, node_terms
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig

@@ -14,12 +14,12 @@ from attrs import evolve
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
-from wavetank.model.api.access import User, service_account_user
-from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.kind_table import ROWS
 from wavetank.model.api.pod import Container
-from wavetank.model.api.rows import ROWS
+from wavetank.model.api.rbac import User, service_account_user
+from wavetank.model.api.untyped_fields import items_of, text_of, within
 from wavetank.model.apiserver.rbac import RBAC_KINDS, Access, Policy, allows
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 ANY_NAME = "*"
 """The name in an access to one object whose name is unknown."""

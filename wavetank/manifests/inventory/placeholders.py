@@ -7,15 +7,15 @@ from typing import Any
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
-from wavetank.model.api.claims import CLASS, DEFAULT_CLASS, class_name
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.storage import StorageClass
+from wavetank.model.api.volume_binding import CLASS, DEFAULT_CLASS, class_name
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
-from wavetank.model.kubelet.reporting import gates_of
+from wavetank.model.kubelet.status_manager import gates_of
 
 PLACEHOLDER_PROVISIONER = "disks.example.com"
 """The provisioner of generated StorageClasses."""

@@ -16,7 +16,7 @@ from wavetank.manifests.inventory.budgets import (
     compute_budget_status,
     operator_of,
 )
-from wavetank.manifests.inventory.creation import Creation, PodCreator
+from wavetank.manifests.inventory.pod_creation import Creation, PodCreator
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus

@@ -1,7 +1,7 @@
 """Running totals of ResourceQuota usage, checked by the model's ResourceQuota plugin.
 
 The model decides what an object uses, which scopes it is in and whether it fits
-(``model/apiserver/admission/usage.py`` and ``quota.py``). This module only sums usage, as the quota
+(``model/apiserver/admission/quota_usage.py`` and ``quota.py``). This module only sums usage, as the quota
 controller does, and finds by bisection how many equal objects fit. A quota's ``status`` in the
 input is ignored.
 """
@@ -21,12 +21,13 @@ from wavetank.invariants.statements import (
     facts_of,
 )
 from wavetank.manifests.inventory.admission import Admission
-from wavetank.model.api.carried import within
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.quantity import format_amount
-from wavetank.model.apiserver.admission import config, usage
+from wavetank.model.api.untyped_fields import within
+from wavetank.model.apiserver.admission import config
+from wavetank.model.apiserver.admission import quota_usage as usage
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 

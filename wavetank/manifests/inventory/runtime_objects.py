@@ -21,7 +21,7 @@ from wavetank.manifests.inventory.permissions import account_name_of, policy_of,
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
 from wavetank.manifests.releases import releases_of
 from wavetank.model.apiserver.rbac import Access, allows
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 WORKLOAD_RESOURCES = ("pods", "deployments", "statefulsets", "daemonsets")
 

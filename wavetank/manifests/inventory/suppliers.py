@@ -29,7 +29,7 @@ from wavetank.manifests.resource import Resource, is_placeholder
 from wavetank.manifests.unmodelled_kinds import is_delivery_kind, may_create_pods
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 THE_CLUSTER = "the cluster"
 

@@ -7,22 +7,17 @@ from collections.abc import Iterable
 from attrs import evolve
 
 from wavetank.manifests.inventory.pod_index import PodIndex
-from wavetank.model.api.attachment import claims_of
-from wavetank.model.api.claims import (
-    BY_HAND,
-    class_of,
-    waits_for_a_pod,
-    with_claim,
-)
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, VolumeStatus
-from wavetank.model.controllers.binding import BOUND, provisioned
+from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.api.volume_binding import BY_HAND, class_of, waits_for_a_pod, with_claim
+from wavetank.model.controllers.persistent_volume import BOUND, provisioned
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import Snapshot
 from wavetank.model.scheduler.storage import Storage
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 ASSUME_VOLUME_ANYWHERE = (
     "a claim with an unknown volume can be mounted on any node (add pvc,pv,storageclasses)"

@@ -18,13 +18,13 @@ from wavetank.manifests.adapters.keda import SCALED_OBJECT, idles_at_zero
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
-from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 from wavetank.model.values import frozen
 
 REPLICATED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "Job")

@@ -12,7 +12,7 @@ import zlib
 from contextlib import suppress
 
 from wavetank.core.support.input_files import MAX_FILE_BYTES
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 
 SERVED_KINDS = ",".join(sorted(f"{row.api_version}/{row.kind}" for row in KINDS.values()))
 """The value for ``--api-versions``."""

@@ -17,6 +17,10 @@ from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import SUFFIXES, FileTree
 from wavetank.manifests.files import read_texts
 from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.repository.archives_and_submodules import (
+    empty_submodules,
+    packaged_chart_name,
+)
 from wavetank.manifests.repository.contents import VALUES_FIX, WORKLOAD_KINDS, Release, Repository
 from wavetank.manifests.repository.deployers import follow, is_deployer
 from wavetank.manifests.repository.grouping import (
@@ -42,7 +46,6 @@ from wavetank.manifests.repository.setup_steps import (
     embedded_objects,
 )
 from wavetank.manifests.repository.substitution import substitute_known
-from wavetank.manifests.repository.unopened import empty_submodules, packaged_chart_name
 from wavetank.manifests.repository.workspace import Draft, Workspace
 from wavetank.manifests.unread import Obstacle, Unread
 

@@ -26,7 +26,7 @@ from wavetank.model.etcd.maintenance_requests import (
 )
 from wavetank.model.etcd.member_requests import MemberAdd, MembersReply, Peer
 from wavetank.model.etcd.requests import Reply
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.stored_names import stored_name
 
 _PERMISSIONS = ("read", "write", "readwrite")

@@ -9,30 +9,30 @@ from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.model.api.batch import CronJob, Job, JobTemplate
 from wavetank.model.api.codec import decode, encode, filled
 from wavetank.model.api.devices import CLAIM_KINDS
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import thaw
-from wavetank.model.apiserver.ranges import address_at
-from wavetank.model.apiserver.reading import as_decoded
+from wavetank.model.apiserver.body_decoding import as_decoded
+from wavetank.model.apiserver.range_allocator import address_at
 from wavetank.model.assembled.served import BEGINS
 from wavetank.model.client.flags import BUDGET_CONDITIONS, FULL_STATUS
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.csi_sidecars import ATTACHER, PROVISIONER
-from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.controllers.endpoint_slices import ENDPOINTS
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
-from wavetank.model.controllers.job.tally import TRACKING
+from wavetank.model.controllers.job.pod_counts import TRACKING
 from wavetank.model.controllers.resource_claims import CLAIM_COLLECTOR, RESOURCE_CLAIMS
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Model
 from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.features import selects_namespaces
 from wavetank.programs.kubernetes.programs import ATTACH_DETACH, BINDER, NODE_LIFECYCLE, PROGRAMS
 from wavetank.programs.kubernetes.volumes import in_tree_storage

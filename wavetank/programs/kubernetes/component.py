@@ -17,9 +17,9 @@ from wavetank.model.apiserver.forwarding import as_http
 from wavetank.model.apiserver.rendering import failure
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.routes import take_apart
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.sorts import ProcessName
+from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.discovery import kinds_of_process, limited_to
 from wavetank.programs.kubernetes.informers import Informers, Responder, is_from_informer
 from wavetank.programs.kubernetes.metrics import CUSTOM_METRICS, METRICS_PATH, serve_metrics
@@ -33,8 +33,8 @@ from wavetank.programs.kubernetes.programs import (
 )
 from wavetank.programs.kubernetes.releases import Release
 from wavetank.programs.kubernetes.volumes import in_tree_storage, shown_to_attach_detach
-from wavetank.programs.operators.process.group import ProcessGroup
 from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
 

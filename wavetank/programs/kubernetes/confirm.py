@@ -29,7 +29,6 @@ from wavetank.invariants.served.final_state import (
 )
 from wavetank.model.cluster.real_components import CompareReleases, IssueRequest
 from wavetank.programs.kubernetes import DEFAULT_REPEATS
-from wavetank.programs.kubernetes.claims import Claim, claim_of
 from wavetank.programs.kubernetes.cluster import completed_config
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.machine_turns import enact_on_machine
@@ -43,6 +42,7 @@ from wavetank.programs.kubernetes.reenactment import (
     with_max_unavailable,
 )
 from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.replay_plan import Claim, claim_of
 from wavetank.programs.kubernetes.trials import Trial, play
 from wavetank.programs.kubernetes.turns import TurnRun
 

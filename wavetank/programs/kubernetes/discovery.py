@@ -13,7 +13,7 @@ from attrs import evolve
 
 from wavetank.model.api.coordination import NODE_LEASES
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.serve.handler import ServerResponse
 
 NAMESPACE_CONTROLLER = "namespace-controller"

@@ -13,7 +13,7 @@ from functools import lru_cache
 from attrs import frozen
 
 from wavetank.model.api.codec import encode
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.config import KubeConfig
 
 

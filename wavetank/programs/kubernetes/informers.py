@@ -15,13 +15,13 @@ from functools import partial
 from attrs import define, evolve, field
 
 from wavetank.model.api.codec import encode
-from wavetank.model.api.custom import CustomResourceDefinition
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import Json, freeze, thaw
+from wavetank.model.api.kind_table import KINDS
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.rows import KINDS
-from wavetank.model.api.wire import Json, freeze, thaw
 from wavetank.model.apiserver.admission.tolerations import missing_tolerations
-from wavetank.model.apiserver.atomic import Handled, to_the_end
+from wavetank.model.apiserver.atomic_runner import Handled, to_the_end
 from wavetank.model.apiserver.forwarding import built_in_route
 from wavetank.model.apiserver.http import is_watch, serve
 from wavetank.model.apiserver.rendering import HttpResponse, failure
@@ -29,7 +29,7 @@ from wavetank.model.apiserver.watching import Watch, WatchEvent, next_events, op
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.program import begin
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.programs import ATTACH_DETACH, NODE_LIFECYCLE
 from wavetank.programs.kubernetes.volumes import shown_to_attach_detach
 from wavetank.programs.operators.transport import ServerConnection

@@ -20,7 +20,7 @@ from wavetank.core.variants.convergence import pending_work
 from wavetank.core.variants.restrictions import USER_OPERATIONS, fault_label
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.interface import Action, Row
 from wavetank.programs.kubernetes.cluster import completed_config, replaceable_components
 from wavetank.programs.kubernetes.component import CannotJudge

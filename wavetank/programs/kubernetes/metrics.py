@@ -11,19 +11,19 @@ from typing import Any
 from urllib.parse import unquote
 
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
-from wavetank.model.api.custom import (
+from wavetank.model.api.custom_resources import (
     CustomResourceDefinition,
     CustomResourceDefinitionSpec,
     CustomResourceNames,
     CustomResourceVersion,
 )
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.rows import KINDS
 from wavetank.model.api.selectors import matches, satisfies
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.options import query_of
-from wavetank.model.apiserver.selecting import parse_labels
+from wavetank.model.apiserver.query_selectors import parse_labels
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.controllers.autoscaling.metrics import LOAD, declared, usage_of
 from wavetank.model.controllers.autoscaling.replicas import WINDOW

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fnmatch import fnmatchcase
 
 from wavetank.model.apiserver.requests import Patch
-from wavetank.model.cluster.work import ASKING, CatchUp, Send
+from wavetank.model.cluster.process_actions import ASKING, CatchUp, Send
 from wavetank.programs.kubernetes.run import MAX_TIMER_ROUNDS, RealRun
 from wavetank.search.generation.clusters import Cluster
 from wavetank.search.scenarios.player import MAX_WORK_STEPS, Player

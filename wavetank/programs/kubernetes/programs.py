@@ -10,7 +10,7 @@ from attrs import frozen
 
 from wavetank.model.client.flags import MODEL_FLAGS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.start import binds_claims
+from wavetank.model.cluster.initial_state import binds_claims
 from wavetank.model.controllers.root_ca import PLACEHOLDER_CERTIFICATE, ROOT_CA_PUBLISHER
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
@@ -18,7 +18,7 @@ from wavetank.programs.kubernetes.features import gates_to_enable
 from wavetank.programs.kubernetes.releases import Release
 from wavetank.programs.kubernetes.scheduler_file import scheduler_file, without_volume_plugins
 from wavetank.programs.operators.process.clock import GO_VARIABLES as GO_VARIABLES
-from wavetank.programs.operators.process.group import KUBECONFIG_PLACEHOLDER, kubeconfig_in
+from wavetank.programs.operators.process.process_group import KUBECONFIG_PLACEHOLDER, kubeconfig_in
 
 SCHEDULER = "scheduler"
 AUTOSCALER = "horizontal-pod-autoscaler"

@@ -18,21 +18,21 @@ from wavetank.core.traces.replay import ReplayStep
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.stateful_set import PartitionedUpdate
-from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import OfPod
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.cluster.leadership import elects
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.interface import Action, Model
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.programs import NODE_LIFECYCLE
 from wavetank.programs.kubernetes.turns import TurnRun
 

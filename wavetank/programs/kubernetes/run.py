@@ -20,16 +20,16 @@ from wavetank.core.support.watchdog import watched_folder
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.model.client.observed import Answered
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.cluster.leadership import Campaign
+from wavetank.model.cluster.process_actions import CatchUp, Receive, ReceiveAnswer, Relist, Send
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Receive, ReceiveAnswer, Relist, Send
 from wavetank.model.interface import Action, Row
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.cluster import config_for_release
 from wavetank.programs.kubernetes.component import (
     CannotJudge,

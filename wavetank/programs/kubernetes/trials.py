@@ -14,26 +14,26 @@ from attrs import evolve, frozen
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.invariants.checker import Checker
-from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.clock import due_in
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import component_of
 from wavetank.model.controllers.resource_claims import RESOURCE_CLAIMS
 from wavetank.model.interface import Model
 from wavetank.programs.kubernetes.cluster import completed_config, replaceable_components
-from wavetank.programs.kubernetes.disturbances import with_disturbance
 from wavetank.programs.kubernetes.player import RealPlayer
 from wavetank.programs.kubernetes.programs import PROGRAMS
 from wavetank.programs.kubernetes.recovery import recover, require_decided
 from wavetank.programs.kubernetes.releases import Release
 from wavetank.programs.kubernetes.run import PHASE, RealRun
+from wavetank.programs.kubernetes.script_faults import with_disturbance
 from wavetank.search.generation.clusters import (
     Cluster,
     build_cluster,
     mutate_cluster,
     random_cluster,
 )
-from wavetank.search.scenarios.phrases import PhraseWriter
+from wavetank.search.scenarios.command_sequences import PhraseWriter
 from wavetank.search.scenarios.player import Player
 from wavetank.search.scenarios.search import OPENINGS
 from wavetank.search.scenarios.seed_corpus import Scenario, real_seeds

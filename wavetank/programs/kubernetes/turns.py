@@ -8,10 +8,10 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.process_actions import CatchUp, Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Send
 from wavetank.model.interface import Action, Model, Row
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.releases import Release
 from wavetank.programs.kubernetes.run import MAX_TIMER_ROUNDS, RealRun

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from wavetank.model.api.claims import BY_HAND
+from wavetank.model.api.json_mapping import Json, freeze, thaw
 from wavetank.model.api.storage import PersistentVolume, StorageClass
-from wavetank.model.api.wire import Json, freeze, thaw
+from wavetank.model.api.volume_binding import BY_HAND
 from wavetank.model.cluster.edits import ObjectPatch
 
 _DRIVER = "volumes.wavetank.dev"

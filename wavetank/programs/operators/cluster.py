@@ -28,9 +28,9 @@ from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.operators import OPERATOR, USER, LeaveAlone
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.servers import RestartServer
-from wavetank.model.cluster.work import Restart
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 from wavetank.programs.operators.mock_calls import MockCalls
 from wavetank.programs.operators.permissions import Permissions
 from wavetank.programs.operators.records import RunRecords

@@ -22,7 +22,7 @@ import wavetank
 from wavetank.core.support.errors import BadInput
 from wavetank.model.assembled.served import BEGINS
 from wavetank.programs.operators.mocks import HTTP, has_mocks
-from wavetank.programs.operators.process.group import sleeping_members
+from wavetank.programs.operators.process.process_group import sleeping_members
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.python_pod import PodSettings
 from wavetank.programs.operators.sandbox.channel import Channel

@@ -12,12 +12,12 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.installation import as_installed
-from wavetank.model.api.access import service_account_user
+from wavetank.manifests.inventory.initial_objects import as_installed
 from wavetank.model.api.config import Secret
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.rbac import service_account_user
 from wavetank.model.apiserver.rbac import Access, Policy
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap

@@ -11,12 +11,12 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.access import User, service_account_user
-from wavetank.model.api.custom import CustomResourceDefinition
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.rbac import User, service_account_user
 from wavetank.model.apiserver.rbac import Policy, namespace_of_subject
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 
 MANAGER_ANNOTATION = "wavetank.dev/operator"
 """On a workload: the name of the container that is the operator, or ``false`` if none is."""

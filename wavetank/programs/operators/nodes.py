@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.node import Node
 from wavetank.model.cluster.config import GIB, KubeConfig
 from wavetank.model.frozen_map import FrozenMap

@@ -14,11 +14,11 @@ from wavetank.invariants.served.operators import (
     CreatedByUid,
     record_creation,
 )
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_text import json_text
+from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.rows import Kind
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR
 from wavetank.model.frozen_map import FrozenMap

@@ -8,8 +8,8 @@ from typing import Any
 
 from wavetank.core.support.differences import differences
 from wavetank.model.api.json_text import json_object, json_text
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.rows import Kind
+from wavetank.model.api.kind_table import Kind
+from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.serve.handler import IncomingRequest
 
 VERBS: Mapping[str, str] = {

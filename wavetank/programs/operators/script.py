@@ -23,10 +23,10 @@ from attrs import frozen
 from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
 from wavetank.core.support.format_versions import UNVERSIONED, check_format_version
 from wavetank.manifests.located_yaml import Located, parse_documents, read_text
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.rows import Kind
+from wavetank.model.api.kind_table import Kind
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.user_operations import Operations, Scenario, UserOperation
 from wavetank.programs.serve.discovery import served_kinds

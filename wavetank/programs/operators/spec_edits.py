@@ -17,12 +17,12 @@ from wavetank.manifests.field_values import (
     walk_fields,
     with_value,
 )
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field
-from wavetank.model.api.wire import ABSENT, freeze, thaw
-from wavetank.model.apiserver.custom import custom_causes
-from wavetank.model.apiserver.terms import Terms
+from wavetank.model.apiserver.custom_resources import custom_causes
+from wavetank.model.apiserver.handler_options import Terms
 
 MAX_EDITS = 24
 """Maximum number of edits per resource."""

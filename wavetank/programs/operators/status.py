@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.own.exemptions import is_paused
-from wavetank.model.api.custom import CustomResource
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.cluster import ControlPlane
 
 _GOOD_CONDITION = re.compile("Ready|Available|Healthy|Reconciled|ReconcileSuccess|Synced")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from attrs import frozen
 
 from wavetank.invariants.served.final_state import object_name
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.request_text import format_names
 from wavetank.programs.operators.status import custom_resources_in, statements_of

@@ -17,12 +17,12 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.apiserver.patch import merge_patch
 from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES
 from wavetank.model.cluster.config import KubeConfig

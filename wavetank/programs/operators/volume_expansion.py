@@ -8,7 +8,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.model.api.json_text import json_text
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.observed import ApiEvent

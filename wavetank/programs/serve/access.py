@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.access import ADMINISTRATOR, User
-from wavetank.model.api.carried import text_of, within
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.rbac import ADMINISTRATOR, User
+from wavetank.model.api.untyped_fields import text_of, within
 from wavetank.model.apiserver.authorization import denial, impersonated, needed_to_impersonate
 from wavetank.model.apiserver.rbac import RBAC_KINDS, Access, Policy
 from wavetank.model.apiserver.rendering import HttpResponse, failure

@@ -22,7 +22,7 @@ from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.traces.trace_file import dump_trace, read_trace
 from wavetank.model.api.feature_gates import parse_gate_settings
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.complete import OPTIONAL_PLUGINS
+from wavetank.model.apiserver.complete_cluster import OPTIONAL_PLUGINS
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES, complete_cluster
 from wavetank.model.assembled.served_cluster import with_namespaces as with_namespaces
@@ -40,8 +40,8 @@ from wavetank.programs.serve.credentials import (
     service_account_files,
     write_kubeconfig,
 )
+from wavetank.programs.serve.cross_origin import parse_host
 from wavetank.programs.serve.faults import FaultCoverage, FaultOptions
-from wavetank.programs.serve.foreign_requests import parse_host
 from wavetank.programs.serve.recorded_session import requests_of
 from wavetank.programs.serve.server import HOST, SessionServer
 from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session, SessionViolation

@@ -12,10 +12,10 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.model.api.access import account_user_name
-from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.meta import names_in_key
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.rbac import account_user_name
+from wavetank.model.api.untyped_fields import items_of, text_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
 

@@ -17,11 +17,11 @@ from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT
 from wavetank.model.assembled.kube import ON_REQUEST
 from wavetank.model.assembled.served import FOR_CLIENTS
 from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS, ONLY_FOR_CLIENTS
-from wavetank.model.cluster.cast import KUBELETS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.binding import BINDER
+from wavetank.model.cluster.controller_registry import KUBELETS
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
+from wavetank.model.controllers.persistent_volume import BINDER
 from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER, root_ca_map
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 

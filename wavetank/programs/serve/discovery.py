@@ -12,9 +12,9 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kind_table import ROWS, Kind
 from wavetank.model.api.kinds import defined_kinds
-from wavetank.model.api.rows import ROWS, Kind
 
 BINDINGS = "bindings"
 """The resource to which older schedulers post pod bindings. It is not a stored kind."""

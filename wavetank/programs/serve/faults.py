@@ -20,8 +20,8 @@ from wavetank.model.apiserver.routes import take_apart
 from wavetank.model.cluster.clients import FAULTS, SLOW, UNSTREAMED, Call, watches_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.servers import CrashServer, RestartServer
-from wavetank.model.cluster.work import Restart
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of

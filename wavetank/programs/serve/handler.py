@@ -18,13 +18,13 @@ from urllib.parse import unquote
 from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.access import User
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import Json, freeze, thaw
 from wavetank.model.api.json_text import json_object
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.rows import Kind
+from wavetank.model.api.kind_table import Kind
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.rbac import User
 from wavetank.model.api.schema.tables import RELEASE
-from wavetank.model.api.wire import Json, freeze, thaw
 from wavetank.model.apiserver.authorization import access_of, denial
 from wavetank.model.apiserver.options import query_of
 from wavetank.model.apiserver.rendering import HttpResponse, failure
@@ -33,7 +33,7 @@ from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.same import Same
+from wavetank.model.identity_cache import Same
 from wavetank.programs.serve import discovery, openapi
 from wavetank.programs.serve.access import acting_user, policy_of, review_status
 from wavetank.programs.serve.cells import Column

@@ -5,19 +5,19 @@ Their informers lag until something else wakes them, and catch up before they re
 
 from __future__ import annotations
 
-from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.volume_attachment import claims_of
 from wavetank.model.apiserver.watch_cache import WatchCache
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH
-from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.ephemeral_volumes import EPHEMERAL_VOLUMES
 from wavetank.model.controllers.job.controller import JOB
+from wavetank.model.controllers.persistent_volume import BINDER
 from wavetank.model.controllers.replica_set import REPLICATION
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 _OF_VOLUMES = frozenset(
     each.name for each in (ATTACH_DETACH, BINDER, CLAIM_PROTECTION, EPHEMERAL_VOLUMES)

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
-from wavetank.model.api.rows import Kind
+from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.schema.openapi import Field, struct, struct_of
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.programs.serve.negotiation import JSON

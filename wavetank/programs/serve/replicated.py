@@ -17,15 +17,15 @@ from wavetank.model.assembled.full_state import FullConfig
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.work import ReceiveAnswer
+from wavetank.model.cluster.process_actions import ReceiveAnswer
 from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.quiet import Replicate, replication
+from wavetank.model.etcd.quiescence import Replicate, replication
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.raft.group.clocks import TimeOut
 from wavetank.model.raft.group.crashes import Crash, Restart
 from wavetank.model.raft.node import Role
-from wavetank.model.sorts import Index, MemberId, ProcessName
+from wavetank.model.semantic_types import Index, MemberId, ProcessName
 from wavetank.programs.serve.session import Session
 
 MAX_LEADERS = 10_000

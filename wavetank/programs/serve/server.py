@@ -15,14 +15,14 @@ from time import monotonic
 
 from attrs import evolve
 
-from wavetank.model.apiserver.admission.recorded import Callout, WebhookReply
+from wavetank.model.apiserver.admission.recorded_replies import Callout, WebhookReply
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.serve.connections import Answer, Connection
+from wavetank.programs.serve.cross_origin import why_foreign
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.programs.serve.faults import FaultInjector
-from wavetank.programs.serve.foreign_requests import why_foreign
 from wavetank.programs.serve.handler import (
     IncomingRequest,
     ServerResponse,

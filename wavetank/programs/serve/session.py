@@ -28,7 +28,7 @@ from wavetank.invariants.applicability import applicable_to
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.rendering import HttpResponse, failure
@@ -50,17 +50,17 @@ from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.servers import Compact, ServerReceives
-from wavetank.model.cluster.work import CatchUp, Relist
-from wavetank.model.controllers.job.time_to_live import TIME_TO_LIVE
+from wavetank.model.controllers.job.ttl_after_finished import TIME_TO_LIVE
 from wavetank.model.controllers.node_lifecycle import MONITOR
-from wavetank.model.controllers.pod_garbage import SWEEP
+from wavetank.model.controllers.pod_gc import SWEEP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, NotEnabled, Observation, Row, Transition
 from wavetank.model.kubelet.kubelet import HEARTBEAT
-from wavetank.model.kubelet.probing import is_before_its_probes
+from wavetank.model.kubelet.probe_manager import is_before_its_probes
 from wavetank.model.machines.machine import Machine
-from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.programs.serve.action_log import BATCH, ActionLog
 from wavetank.programs.serve.fault_schedule import InjectedFault
 from wavetank.programs.serve.idle_controllers import MAY_LAG, idle_for

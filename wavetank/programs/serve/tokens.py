@@ -17,7 +17,8 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.traces.tokens import TOKEN_PREFIX
-from wavetank.model.api.access import (
+from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.rbac import (
     ADMINISTRATOR,
     ANONYMOUS,
     AUTHENTICATED,
@@ -25,9 +26,8 @@ from wavetank.model.api.access import (
     User,
     service_account_user,
 )
-from wavetank.model.api.carried import text_of, within
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.api.untyped_fields import text_of, within
 from wavetank.model.apiserver.rendering import HttpResponse, failure
 from wavetank.model.cluster.cluster import ControlPlane
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.model.api.carried import items_of, text_of
-from wavetank.model.api.structural.rules import Rules, unlooked
-from wavetank.model.api.wire import thaw
-from wavetank.model.apiserver.admission.behaviour import behaviour_in
+from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.structural.cel_validation import Rules, unlooked
+from wavetank.model.api.untyped_fields import items_of, text_of
 from wavetank.model.apiserver.admission.config import POLICY_KIND
+from wavetank.model.apiserver.admission.simulated_webhooks import behaviour_in
 
 _BY_KIND = {
     "APIService": "no request is proxied to it",
@@ -76,7 +76,7 @@ def _features(obj: Any, before: Any, rules: Rules | None) -> Iterator[tuple[str,
 
 def _unevaluated(obj: Any, rules: Rules | None) -> Iterator[str]:
     if obj.kind == POLICY_KIND:
-        from wavetank.model.apiserver.admission.policies import unevaluated
+        from wavetank.model.apiserver.admission.validating_policy import unevaluated
 
         yield from unevaluated(obj.spec.rest, rules)
     elif obj.kind == "CustomResourceDefinition":

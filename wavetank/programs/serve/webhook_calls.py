@@ -1,6 +1,6 @@
 """Calls the real webhooks that a request needs, before the request becomes an action.
 
-A trial finds the next call (``model/apiserver/admission/recorded.py``). While the webhook works,
+A trial finds the next call (``model/apiserver/admission/recorded_replies.py``). While the webhook works,
 the server handles other requests. The request takes effect once a trial needs no further call, and
 its action carries the responses. Watch events are converted on their way out, and not recorded.
 """
@@ -13,12 +13,12 @@ from urllib.parse import unquote
 
 from attrs import evolve
 
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import freeze, thaw
 from wavetank.model.api.json_text import json_object, json_text
-from wavetank.model.api.structural.reading import as_told
+from wavetank.model.api.structural.prune_and_default import as_told
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
-from wavetank.model.api.wire import freeze, thaw
-from wavetank.model.apiserver.admission.recorded import Callout, WebhookReply
+from wavetank.model.apiserver.admission.recorded_replies import Callout, WebhookReply
 from wavetank.model.apiserver.http import is_watch
 from wavetank.model.apiserver.real_conversion import (
     conversion_callout,

@@ -20,9 +20,9 @@ import h11
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.model.api.carried import text_of, within
-from wavetank.model.api.wire import Rest
-from wavetank.model.apiserver.admission.hooks import address_of
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.untyped_fields import text_of, within
+from wavetank.model.apiserver.admission.webhook_requests import address_of
 
 MAX_RESPONSE_BYTES = 64 * 1024**2
 ANY_DATE = "wavetank.dev/any-date"

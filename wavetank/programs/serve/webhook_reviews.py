@@ -13,11 +13,11 @@ from typing import Any
 from uuid import uuid4
 
 from wavetank.core.support.cel import cel_rules
-from wavetank.model.api.carried import items_of, text_of
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import json_object, json_text, json_value
-from wavetank.model.api.structural.rules import Failed
-from wavetank.model.api.wire import thaw
-from wavetank.model.apiserver.admission.recorded import (
+from wavetank.model.api.structural.cel_validation import Failed
+from wavetank.model.api.untyped_fields import items_of, text_of
+from wavetank.model.apiserver.admission.recorded_replies import (
     CONDITION_ERROR,
     CONVERT,
     VALIDATE,

@@ -9,7 +9,7 @@ from attrs import frozen
 from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached, WatchCache, fill, kind_and_key
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.objects import describe_changes
 
 

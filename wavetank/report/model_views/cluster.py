@@ -9,7 +9,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.sorts import NodeName, ProcessName
+from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.report.model_views.caches import (
     StaleObject,
     stale_in_process,

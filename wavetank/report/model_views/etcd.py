@@ -14,7 +14,7 @@ from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.watch import Cancelled, Progress
 from wavetank.model.etcd.watch_actions import OpenWatch, ReceiveWatch
 from wavetank.model.interface import Action
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.stored_names import stored_name
 from wavetank.report.model_views.etcd_events import EtcdEvents
 from wavetank.report.model_views.raft import (

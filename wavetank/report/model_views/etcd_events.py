@@ -26,7 +26,7 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import Committed
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import MessageType
-from wavetank.model.sorts import Index
+from wavetank.model.semantic_types import Index
 from wavetank.report.model_views.raft import (
     discarded_entries,
     member_lane,

@@ -18,11 +18,11 @@ from wavetank.model.client.observed import (
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, process_and_stream
 from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
+from wavetank.model.cluster.process_actions import ASKING, Receive, ReceiveAnswer, Relist, Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import ASKING, Receive, ReceiveAnswer, Relist, Send
 from wavetank.model.interface import Action, Observation
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.kube_events import kube_events
 from wavetank.report.model_views.kube_lanes import (
     OBJECTS_LANE,

@@ -26,10 +26,10 @@ from wavetank.model.client.observed import (
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
 from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
+from wavetank.model.cluster.process_actions import ASKING, Relist, Restart, Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import ASKING, Relist, Restart, Send
 from wavetank.model.interface import Action, Observation, Transition
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.caches import stale_in_process, stale_in_server, streams_watched
 from wavetank.report.model_views.kube_lanes import (
     OBJECTS_LANE,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.core.scene import Lane
 from wavetank.model.cluster.cluster import KUBECTL
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 OBJECTS_LANE = Lane("objects", "API objects", column=4, heading="etcd")
 """The lane for the stored objects, independent of any API server's cache."""

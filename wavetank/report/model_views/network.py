@@ -13,10 +13,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import AskFromOutside, Browse
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.machines.forwarding import Chain
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.outcome import ANSWERED, LOST, Continued, Requested, Resolved
 from wavetank.model.services.proxy import KUBE_PROXY
-from wavetank.model.sorts import ProcessName
 from wavetank.report.model_views.kube import SCENE as KUBE
 from wavetank.report.model_views.kube_events import kube_events
 from wavetank.report.model_views.kube_lanes import node_lane, process_lane

@@ -14,7 +14,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import EndpointSlice, Service

@@ -8,7 +8,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.scene import Arrow, Event, Fate, Traffic
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import (
     Bookmark,

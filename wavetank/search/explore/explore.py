@@ -21,7 +21,6 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.renamed import released_name
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action
-from wavetank.search.explore.direct_space import DirectSpace, initial_search_state
 from wavetank.search.explore.fingerprints import collision_bound
 from wavetank.search.explore.liveness import LivenessSpace
 from wavetank.search.explore.memoized_space import MemoizedSpace
@@ -37,6 +36,7 @@ from wavetank.search.explore.search import (
 from wavetank.search.explore.search.checkpoint import Checkpoint
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
 from wavetank.search.explore.symmetry import Renamings, find_interchangeable_groups
+from wavetank.search.explore.unoptimized_space import DirectSpace, initial_search_state
 from wavetank.search.explore.user_code import (
     find_field_access,
     find_undetectable_access,

@@ -17,9 +17,9 @@ from wavetank.core.runs.recovery import run_calm_phase
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.interface import Action, Schedule
-from wavetank.search.explore.direct_space import DirectSpace, SearchState
 from wavetank.search.explore.fingerprints import Fingerprinter
 from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem, ViolationFound
+from wavetank.search.explore.unoptimized_space import DirectSpace, SearchState
 
 ActionPath = tuple[Action, ...]
 

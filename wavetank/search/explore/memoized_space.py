@@ -15,12 +15,12 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from wavetank.model.interface import Action, Rule
-from wavetank.search.explore.direct_space import DirectSpace, SearchState
 from wavetank.search.explore.fingerprints import Fingerprinter, Interner, MemoTable
 from wavetank.search.explore.placeholders import PlaceholderAccessed, placeholder_for
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
 from wavetank.search.explore.state_parts import Path, StateSplitter
 from wavetank.search.explore.symmetry import Renamings, SymmetryLanes, check_symmetry
+from wavetank.search.explore.unoptimized_space import DirectSpace, SearchState
 
 FIELD_BITS = 32
 

@@ -15,13 +15,13 @@ from typing import Any
 import attrs
 
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.model.annotated import Fields, Hint, Items, Pairs, Places, structure
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
-from wavetank.search.explore.direct_space import SearchState
+from wavetank.model.type_structure import Fields, Hint, Items, Pairs, Places, structure
 from wavetank.search.explore.placeholders import is_placeholder
 from wavetank.search.explore.symmetry import Renamings
+from wavetank.search.explore.unoptimized_space import SearchState
 
 Path = tuple[Hashable, ...]
 Part = tuple[Path, Any]

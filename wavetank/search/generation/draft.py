@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 from attrs import asdict, define, field
 
 from wavetank.model.api.codec import decode, filled
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.assembled.kube import ON_REQUEST, STOCK
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.suspension import SUSPEND_HANDLER

@@ -27,8 +27,8 @@ from functools import reduce
 from typing import Any
 
 from wavetank.core.traces.codec import from_json_data
-from wavetank.model.api.objects import as_stored
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
+from wavetank.model.api.object_codec import as_stored
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from copy import deepcopy
 
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.controllers.revisions import HASH, hash_of, patch_of
 from wavetank.search.generation.choices import Choices

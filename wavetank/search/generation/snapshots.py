@@ -30,9 +30,9 @@ from typing import Any
 
 import yaml
 
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.times import format_time, parse_time
-from wavetank.model.api.wire import thaw
 from wavetank.model.controllers.revisions import hash_of, patch_of
 from wavetank.search.generation.draft import Manifest, manifest, to_object
 

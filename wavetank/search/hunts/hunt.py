@@ -39,9 +39,9 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.plurals import format_count
+from wavetank.model.identity_cache import Same
 from wavetank.model.interface import Model
 from wavetank.model.keyword_aliases import keyword_aliases
-from wavetank.model.same import Same
 from wavetank.model.values import frozen
 from wavetank.search.hunts import WALK
 from wavetank.search.hunts.budget import Budget

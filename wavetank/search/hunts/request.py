@@ -247,7 +247,7 @@ class HuntRequest:
         if self.driver != WALK or self.layer.name not in CLUSTER_MODELS or not is_fixed:
             return None
         from wavetank.search.hunts.timeline_runs import TimelineRuns
-        from wavetank.search.timelines.subject import is_claim
+        from wavetank.search.timelines.target import is_claim
 
         if not (self.manifests and not self.own) and not any(map(is_claim, self.asked)):
             return None

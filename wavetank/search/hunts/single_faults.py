@@ -26,14 +26,14 @@ from wavetank.model.client.controller import Controller, key_of_owner
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import Crash, LoseAnswer, RefuseWrite
+from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.users import Apply, DeleteObject, configured
-from wavetank.model.cluster.work import Receive, Reconcile, Send
 from wavetank.model.interface import Action, Model
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.search.hunts.user_controller_configs import UNRELATED_OBJECT_NAME
 from wavetank.search.timelines.playback import Places, advance_to, disturb
-from wavetank.search.timelines.subject import Subject, Violated
+from wavetank.search.timelines.target import Subject, Violated
 from wavetank.search.timelines.timeline import Point
 
 Fault = Callable[[ControlPlane, ProcessName], tuple[Action, ...]]

@@ -9,7 +9,7 @@ from typing import Any
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.search.timelines.search import Stage, TimelineCoverage, TimelineSearch
-from wavetank.search.timelines.subject import Subject, Unfinished, Violated, claims_checker
+from wavetank.search.timelines.target import Subject, Unfinished, Violated, claims_checker
 
 STAGE_STEPS = 3000
 """Small steps after which the variations and the pairs take turns, so that both get a share."""

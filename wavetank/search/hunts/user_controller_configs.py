@@ -12,10 +12,10 @@ from wavetank.core.support.errors import did_you_mean
 from wavetank.invariants.own.tracking import is_singleton, registered_controllers
 from wavetank.manifests.edits import ResourceEdits
 from wavetank.model.api.config import ConfigMap, Secret
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec
-from wavetank.model.api.rows import KINDS
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.config import KubeConfig, web_deployment

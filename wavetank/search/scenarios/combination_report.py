@@ -28,8 +28,8 @@ from wavetank.search.scenarios.combinations import (
     is_feature,
     value_combinations,
 )
+from wavetank.search.scenarios.command_sequences import DISTURBANCES
 from wavetank.search.scenarios.phases import possible_phases
-from wavetank.search.scenarios.phrases import DISTURBANCES
 
 FRUITLESS_CLUSTERS = 4
 """Clusters in a row without a new option, after which a subject's choices count as known.

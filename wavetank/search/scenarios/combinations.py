@@ -13,8 +13,8 @@ from itertools import combinations
 from random import Random
 from typing import NamedTuple, TypeAlias
 
-from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.interface import Action
 from wavetank.search.generation.choices import Recipe, Scalar, Source, is_same
 from wavetank.search.generation.control_plane import IDLE

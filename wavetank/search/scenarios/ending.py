@@ -5,9 +5,9 @@ from __future__ import annotations
 from wavetank.core.runs.run import Run
 from wavetank.invariants.deadlines.timers import events_in
 from wavetank.invariants.invariant import is_user_declared
-from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import KUBELET
 
 REST_SECONDS = 30
 """The time that the recovery phase takes in a cluster that has converged."""

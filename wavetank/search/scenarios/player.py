@@ -42,19 +42,17 @@ import attrs
 
 from wavetank.core.runs.fair_schedule import FairSchedule, Order
 from wavetank.core.runs.guards import GuardCache
+from wavetank.core.runs.request_sites import site_of
 from wavetank.core.runs.run import Run, why_not_enabled
-from wavetank.core.runs.sites import site_of
 from wavetank.core.runs.step_failures import STEP_ERRORS, running_step
 from wavetank.model.cluster.api_requests import configured_requests
-from wavetank.model.cluster.cast import KUBELET
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.containers import OfPod
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.cluster.failures import Crash, CrashNode, CutNode, HealNode
 from wavetank.model.cluster.leadership import Campaign
-from wavetank.model.cluster.programs import OfProgram
-from wavetank.model.cluster.servers import OfApiServer
-from wavetank.model.cluster.work import (
+from wavetank.model.cluster.process_actions import (
     CATCH_UP_MOST,
     CatchUp,
     Receive,
@@ -64,8 +62,10 @@ from wavetank.model.cluster.work import (
     Restart,
     Send,
 )
+from wavetank.model.cluster.programs import OfProgram
+from wavetank.model.cluster.servers import OfApiServer
 from wavetank.model.interface import Action, Row
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.search.generation.clusters import Cluster
 from wavetank.search.generation.edits import addressed
 from wavetank.search.scenarios.combinations import (

@@ -20,7 +20,7 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.work import Restart
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.search.generation.clusters import (
     Cluster,
     build_cluster,
@@ -30,12 +30,12 @@ from wavetank.search.generation.clusters import (
 from wavetank.search.generation.control_plane import IDLE, without_idle
 from wavetank.search.generation.subjects import all_subjects
 from wavetank.search.scenarios.combinations import Covering, Disturbance, combinations_of
+from wavetank.search.scenarios.command_sequences import PhraseWriter
 from wavetank.search.scenarios.ending import end_run
 from wavetank.search.scenarios.phases import phases_in
-from wavetank.search.scenarios.phrases import PhraseWriter
 from wavetank.search.scenarios.player import STOP, Player
 from wavetank.search.scenarios.seed_corpus import Scenario
-from wavetank.search.scenarios.two_steps import TwoStep, two_step_branches
+from wavetank.search.scenarios.two_step_branches import TwoStep, two_step_branches
 
 FEEDBACK_PACKAGES = tuple(
     f"wavetank.model.{name}"

@@ -10,7 +10,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.model.interface import Action
 from wavetank.search.timelines.search import TimelineSearch
-from wavetank.search.timelines.subject import Subject, Unfinished, Violated
+from wavetank.search.timelines.target import Subject, Unfinished, Violated
 
 Steps = Sequence[tuple[Any, Action, Any]]
 """Actions, each between the states before and after it."""

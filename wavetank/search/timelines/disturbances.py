@@ -16,9 +16,9 @@ from wavetank.model.cluster.failures import Crash, CrashNode, CutNode
 from wavetank.model.cluster.kubectl import kind_and_key
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.users import RollOut
+from wavetank.model.identity_cache import once
 from wavetank.model.interface import Action, Row
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.same import once
 
 MAX_IMAGES = 4
 """Most images to which one workload is rolled out."""

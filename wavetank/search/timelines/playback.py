@@ -9,20 +9,20 @@ from itertools import islice
 from typing import Any
 
 from wavetank.core.runs.fair_schedule import USUAL_ORDER, Order
+from wavetank.core.runs.request_sites import site_of
 from wavetank.core.runs.run import why_not_enabled
-from wavetank.core.runs.sites import site_of
 from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.deadlines.timers import has_changed
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import OfPod
 from wavetank.model.cluster.failures import Crash, LoseAnswer
+from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import Receive, Reconcile, Send
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import HEARTBEAT_SECONDS, kubelet_of
 from wavetank.search.timelines.disturbances import request_fault_rules
-from wavetank.search.timelines.subject import Subject
+from wavetank.search.timelines.target import Subject
 from wavetank.search.timelines.timeline import Disturbance, Heal, Point, RuleChoice, Timeline
 
 MAX_PER_SITE = 2

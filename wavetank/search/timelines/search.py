@@ -22,7 +22,7 @@ from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.deadlines.repairs import plane_of
 from wavetank.invariants.plurals import format_count
-from wavetank.model.cluster.cast import KUBELET
+from wavetank.model.cluster.controller_registry import KUBELET
 from wavetank.model.interface import Action
 from wavetank.search.timelines.disturbances import (
     is_as_before,
@@ -39,7 +39,7 @@ from wavetank.search.timelines.playback import (
     play_out,
     play_out_pair,
 )
-from wavetank.search.timelines.subject import Subject, Unfinished
+from wavetank.search.timelines.target import Subject, Unfinished
 from wavetank.search.timelines.timeline import Disturbance, Heal, Point, RuleChoice, Timeline
 
 MAX_OPENINGS = 4

@@ -36,7 +36,7 @@ from wavetank.model.etcd.requests import Compact, KeyValue, Range, RangeReply
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.raft.node import NONE
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.etcd_faults.divergence import explain_divergence
 from wavetank.selftest.etcd_faults.history import (
     HistoryLine,

@@ -18,11 +18,11 @@ from wavetank.model.etcd.actions import CommitBackend
 from wavetank.model.etcd.cluster import EtcdConfig, start_etcd
 from wavetank.model.etcd.leases import TTL_LEAST, Lease
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.raft.group.rules import Apply, Crash, Deliver, Restart, Sync, Tick, TimeOut
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.etcd_faults.history import HistoryLine, build_txn, changes_by_member
 
 SUSPECTED_DEFECT = "E1"

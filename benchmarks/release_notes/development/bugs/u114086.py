@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a client adds an ephemeral container to a mirror pod",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.pod_parts",
+            "wavetank.model.apiserver.pod_subresources",
             "with_part",
             "MIRROR in pod.metadata.annotations",
             'MIRROR in pod.metadata.annotations and subresource != "ephemeralcontainers"',

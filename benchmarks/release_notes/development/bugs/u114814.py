@@ -19,7 +19,7 @@ DEFECT = Defect(
             "",
         ),
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
+            "wavetank.model.controllers.endpoint_slices",
             "reconcile",
             ' or service.spec.type == "ExternalName"',
             "",

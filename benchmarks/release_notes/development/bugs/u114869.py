@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a custom resource schema sets multipleOf to 0",
     edits=(
         SourceEdit(
-            "wavetank.model.api.structural.checking",
+            "wavetank.model.api.structural.value_validation",
             "_check_number",
             "if factor and",
             "if factor is not None and",

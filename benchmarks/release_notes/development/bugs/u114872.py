@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="the holder of a Lease has a longer lease duration than a candidate",
     edits=(
         SourceEdit(
-            "wavetank.model.client.candidacy",
+            "wavetank.model.client.election_state",
             "may_take",
             "(record.lease_duration_seconds or 0)",
             "LEASE_DURATION",

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="an HTTP client creates an Ingress with both forms of its class",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.strictness",
+            "wavetank.model.apiserver.strict_validation",
             "asked_of_clients",
             'new.spec.rest.get("ingressClassName", name) != name',
             '"ingressClassName" in new.spec.rest',

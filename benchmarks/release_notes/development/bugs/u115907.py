@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="two pods of a Service report the same IP address",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.slicing",
+            "wavetank.model.controllers.endpoint_slice_packing",
             "_identity",
             "endpoint.pod",
             'endpoint.rest.get("hostname")',

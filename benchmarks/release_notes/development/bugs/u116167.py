@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="the terminated pods exceed the threshold, and a newer one was evicted",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.pod_garbage",
+            "wavetank.model.controllers.pod_gc",
             "surplus",
             'pod.status.reason != "Evicted",',
             "",

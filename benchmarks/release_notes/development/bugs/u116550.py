@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a pod is recreated while its binding is in flight",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
+            "wavetank.model.apiserver.updates",
             "binding_refused",
             "uid is not None and uid != pod.metadata.uid",
             "False",

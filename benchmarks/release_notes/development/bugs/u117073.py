@@ -13,13 +13,13 @@ DEFECT = Defect(
     faults="a daemon pod ends in the phase Succeeded",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "to_place",
             "if not is_terminal(pod)]",
             'if pod.status.phase != "Failed"]',
         ),
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "to_place",
             "if is_terminal(pod)]",
             'if pod.status.phase == "Failed"]',

@@ -17,12 +17,12 @@ DEFECT = Defect(
     faults="an unbound claim has an empty storageClassName, and there is a default class",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.binding",
+            "wavetank.model.controllers.persistent_volume",
             "reconcile",
             "    node = None\n",
             (
                 "    if not named and not candidates:\n"
-                "        from wavetank.model.api.claims import class_name as class_in\n"
+                "        from wavetank.model.api.volume_binding import class_name as class_in\n"
                 "\n"
                 '        if class_in(claim) == claim.spec.storage_class_name == "":\n'
                 "            spec = evolve(claim.spec, storage_class_name=None)\n"

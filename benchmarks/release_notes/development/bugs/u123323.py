@@ -15,7 +15,7 @@ DEFECT = Defect(
     faults="a sidecar exits in a pod with the restart policy Never or OnFailure",
     edits=(
         SourceEdit(
-            "wavetank.model.api.change_rules",
+            "wavetank.model.api.update_validation",
             "pod_status_change",
             "    terminated = {",
             (

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a Service's targetPort names a port of a sidecar",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
+            "wavetank.model.controllers.endpoint_slices",
             "port_of",
             "(*pod.spec.containers, *sidecars)",
             "pod.spec.containers",

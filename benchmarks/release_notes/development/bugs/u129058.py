@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a nominated pod is deleted, or nominated for another node",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.hints",
+            "wavetank.model.scheduler.queueing_hints",
             "a_pod_leaves",
             " or event.old.spec.priority >= pod.spec.priority",
             "",

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a schema is tightened, and then another status field is written",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.custom",
+            "wavetank.model.apiserver.custom_resources",
             "custom_causes",
             '"required": ()}, "", old_data)',
             '"required": ()}, "", ABSENT)',

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a container has a postStart hook with the sleep action",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
+            "wavetank.model.apiserver.updates",
             "_written",
             "    stored = found.value\n",
             (

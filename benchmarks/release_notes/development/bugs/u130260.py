@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a best-effort pod is scheduled on unevenly used nodes",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.scoring",
+            "wavetank.model.scheduler.score_plugins",
             "balanced_allocation_scores",
             "not any(map(wanted.get, args.balanced_resources))",
             "False",

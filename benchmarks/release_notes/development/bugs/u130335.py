@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a pod's claim is deleted, and its node restarts",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.mounting",
+            "wavetank.model.kubelet.volume_manager",
             "mount",
             '        if response.obj.status.phase != "Bound":',
             (

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a nominated pod that blocks another through inter-pod rules is deleted",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.hints",
+            "wavetank.model.scheduler.queueing_hints",
             "_pods_change",
             "a_pod_leaves(pod, event) and",
             "a_pod_leaves(pod, event) and bool(event.old.spec.node_name) and",

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a client sends a ServiceCIDR with a status",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
+            "wavetank.model.apiserver.updates",
             "with_servers_part",
             "row.has_status and",
             'row.has_status and stored.kind != "ServiceCIDR" and',

@@ -5,18 +5,18 @@ import json
 from attrs import evolve
 
 from tests.core.defects.upstream.batch_support import Run, manifest, pod_spec
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.selectors import Taint
-from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.admission.config import UNGOVERNED
-from wavetank.model.apiserver.atomic import Handled, handle, to_the_end
+from wavetank.model.apiserver.atomic_runner import Handled, handle, to_the_end
 from wavetank.model.apiserver.http import HttpRequest, serve
 from wavetank.model.apiserver.release import CURRENT
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.apiserver.watch_cache import fill
 from wavetank.model.cluster.config import example_node
 from wavetank.model.cluster.failures import Crash
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.program import begin
 
 CORE = "/api/v1/namespaces/default"

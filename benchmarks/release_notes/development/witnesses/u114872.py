@@ -1,7 +1,7 @@
 """The holder of a Lease has a longer lease duration than a candidate."""
 
 from wavetank.model.api.coordination import LeaseSpec
-from wavetank.model.client.candidacy import Candidacy, may_take
+from wavetank.model.client.election_state import Candidacy, may_take
 
 
 def harm() -> str | None:

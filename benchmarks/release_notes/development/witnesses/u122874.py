@@ -1,7 +1,7 @@
 """A client replaces the conditions of a node that waits for its NoExecute taint."""
 
 from benchmarks.release_notes.development.witnesses.support import Cluster
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.program import ProgramError
 
 

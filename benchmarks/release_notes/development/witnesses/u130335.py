@@ -9,7 +9,7 @@ from benchmarks.release_notes.development.witnesses.support import (
 from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.failures import CrashNode
-from wavetank.model.cluster.work import Restart
+from wavetank.model.cluster.process_actions import Restart
 
 
 def harm() -> str | None:

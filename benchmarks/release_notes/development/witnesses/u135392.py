@@ -4,7 +4,7 @@ from benchmarks.release_notes.development.witnesses.support import away_from, wi
 from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 
 
 def harm() -> str | None:

@@ -3,7 +3,7 @@
 from benchmarks.release_notes.development.witnesses.support import Cluster, workload
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.containers import BecomeReady
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 
 
 def harm() -> str | None:

@@ -3,7 +3,7 @@
 from benchmarks.release_notes.development.witnesses.support import Cluster, sidecar
 from tests.core.defects.upstream.batch_support import pod
 from wavetank.model.cluster.failures import Crash
-from wavetank.model.cluster.work import Restart
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 

@@ -14,7 +14,7 @@ from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.work import CatchUp, Reconcile, Send
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile, Send
 
 WEB = "default/web"
 REPLICA_SETS = ("replicaset-controller", "scheduler")

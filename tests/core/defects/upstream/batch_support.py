@@ -1,11 +1,11 @@
 """A deterministic run of the ``kube`` model, and manifests for small clusters."""
 
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.process_actions import Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import Send
 
 
 class Run:

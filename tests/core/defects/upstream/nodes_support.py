@@ -14,8 +14,8 @@ from wavetank.model.assembled.fair_round import fair_round
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
+from wavetank.model.cluster.process_actions import CatchUp, Receive
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Receive
 from wavetank.model.frozen_map import FrozenMap
 
 HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"

@@ -1,8 +1,8 @@
 """An assumed pod is deleted before its binding, after a second pod was found not to fit."""
 
 from tests.core.defects.upstream.nodes_support import Run, pod
+from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import Reconcile
 
 
 def harm() -> str | None:

@@ -2,7 +2,7 @@
 
 from tests.core.defects.upstream.nodes_support import Run, pod
 from wavetank.model.api.pod import is_terminal
-from wavetank.model.cluster.rare_wishes import SwitchOff
+from wavetank.model.cluster.rare_user_operations import SwitchOff
 
 
 def harm() -> str | None:

@@ -3,7 +3,7 @@
 from tests.core.defects.upstream.apps_support import DAEMON_SETS, Cluster, daemon_set, image_of
 from wavetank.model.api.daemon_set import DaemonSetUpdateStrategy, NodeByNode
 from wavetank.model.api.selectors import Taint
-from wavetank.model.cluster.rare_wishes import TaintNode
+from wavetank.model.cluster.rare_user_operations import TaintNode
 from wavetank.model.cluster.users import RollOut
 
 

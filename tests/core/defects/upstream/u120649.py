@@ -4,7 +4,7 @@ from tests.core.defects.upstream.batch_support import Run, cron_job
 from wavetank.model.client.flags import CRON_JOB_LOOKUP
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import LoseAnswer
-from wavetank.model.cluster.work import Reconcile
+from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.frozen_map import FrozenMap
 
 

@@ -3,10 +3,10 @@
 from attrs import evolve
 
 from tests.core.defects.upstream.apps_support import STATEFUL_SETS, Cluster, stateful_set
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.api.stateful_set import ClaimRetention
-from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.users import DeleteObject, Scale
 from wavetank.model.controllers.stateful_set.claims import claims_of
 

@@ -1,8 +1,8 @@
 """A namespace with a running pod and a NetworkPolicy is deleted."""
 
 from tests.core.defects.upstream.batch_support import Run, manifest, pod
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import DeleteObject
-from wavetank.model.cluster.work import CatchUp
 
 
 def harm() -> str | None:

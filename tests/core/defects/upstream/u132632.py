@@ -2,7 +2,7 @@
 
 from tests.core.defects.upstream.batch_support import Run, pod, replica_set
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.cluster.work import CatchUp, Reconcile
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
 
 
 def harm() -> str | None:

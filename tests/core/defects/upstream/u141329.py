@@ -4,8 +4,8 @@ from tests.core.defects.upstream.batch_support import Run, job
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import RefuseWrite
+from wavetank.model.cluster.process_actions import Receive, Reconcile
 from wavetank.model.cluster.users import DeleteObject, DeletePod
-from wavetank.model.cluster.work import Receive, Reconcile
 
 
 def harm() -> str | None:

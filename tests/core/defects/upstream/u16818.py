@@ -1,8 +1,8 @@
 """A namespace is deleted and recreated before the controller's cache shows that it was removed."""
 
 from tests.core.defects.upstream.batch_support import Run, manifest
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
 from wavetank.model.cluster.users import Apply, DeleteObject
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 
 
 def harm() -> str | None:

@@ -1,7 +1,7 @@
 """A ReplicaSet is deleted in the foreground."""
 
 from tests.core.defects.upstream.apps_support import REPLICA_SETS, Cluster, replica_set
-from wavetank.model.cluster.rare_wishes import DeleteWith
+from wavetank.model.cluster.rare_user_operations import DeleteWith
 
 
 def harm() -> str | None:

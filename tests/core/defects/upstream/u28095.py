@@ -8,7 +8,7 @@ from tests.core.defects.upstream.nodes_support import (
     pod,
     storage_class,
 )
-from wavetank.model.api.attachment import attached_to
+from wavetank.model.api.volume_attachment import attached_to
 from wavetank.model.cluster.users import Apply, DeletePod
 
 

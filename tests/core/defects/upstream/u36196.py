@@ -2,8 +2,8 @@
 
 from tests.core.defects.upstream.batch_support import Run, budget, pod
 from wavetank.model.api.meta import is_deleting
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Drain
-from wavetank.model.cluster.work import CatchUp
 
 
 def harm() -> str | None:

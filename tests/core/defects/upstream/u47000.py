@@ -2,8 +2,8 @@
 
 from tests.core.defects.upstream.batch_support import Run, replica_set
 from wavetank.model.cluster.failures import RefuseWrite
-from wavetank.model.cluster.rare_wishes import DeleteWith
-from wavetank.model.cluster.work import Receive, Reconcile
+from wavetank.model.cluster.process_actions import Receive, Reconcile
+from wavetank.model.cluster.rare_user_operations import DeleteWith
 
 
 def harm() -> str | None:

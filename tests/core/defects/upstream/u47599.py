@@ -3,7 +3,7 @@
 from tests.core.defects.upstream.nodes_support import Run, pod
 from wavetank.model.api.pod import Container
 from wavetank.model.cluster.failures import CrashNode
-from wavetank.model.cluster.work import Restart
+from wavetank.model.cluster.process_actions import Restart
 
 
 def harm() -> str | None:

@@ -2,7 +2,7 @@
 
 from tests.core.defects.upstream.apps_support import DAEMON_SETS, Cluster, daemon_set
 from wavetank.model.api.selectors import Taint
-from wavetank.model.cluster.rare_wishes import TaintNode
+from wavetank.model.cluster.rare_user_operations import TaintNode
 
 
 def harm() -> str | None:

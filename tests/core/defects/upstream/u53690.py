@@ -7,7 +7,7 @@ from tests.core.defects.upstream.apps_support import (
     autoscaler,
     deployment,
 )
-from wavetank.model.cluster.rare_wishes import PutLoad
+from wavetank.model.cluster.rare_user_operations import PutLoad
 
 
 def harm() -> str | None:

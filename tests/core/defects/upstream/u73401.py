@@ -2,8 +2,8 @@
 
 from tests.core.defects.upstream.apps_support import DAEMON_SETS, Cluster, daemon_set
 from wavetank.model.api.meta import key_of
-from wavetank.model.cluster.rare_wishes import SwitchOff
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
+from wavetank.model.cluster.rare_user_operations import SwitchOff
 
 
 def harm() -> str | None:

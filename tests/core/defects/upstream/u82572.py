@@ -1,8 +1,8 @@
 """A ReplicaSet is deleted and recreated while the controller's pod informer lags."""
 
 from tests.core.defects.upstream.apps_support import REPLICA_SETS, Cluster, replica_set
+from wavetank.model.cluster.process_actions import Receive
 from wavetank.model.cluster.users import Apply, DeleteObject
-from wavetank.model.cluster.work import Receive
 
 
 def harm() -> str | None:

@@ -2,7 +2,7 @@
 
 from tests.core.defects.upstream.nodes_support import LIFECYCLE, N1, N2, Run, pod
 from wavetank.model.cluster.failures import CrashNode, RefuseWrite
-from wavetank.model.cluster.work import Reconcile, Send
+from wavetank.model.cluster.process_actions import Reconcile, Send
 
 
 def harm() -> str | None:

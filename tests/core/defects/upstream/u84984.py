@@ -1,8 +1,8 @@
 """A StatefulSet is synced while the garbage collector orphans its dependents."""
 
 from tests.core.defects.upstream.apps_support import STATEFUL_SETS, Cluster, stateful_set
-from wavetank.model.cluster.rare_wishes import DeleteWith
-from wavetank.model.cluster.work import Send
+from wavetank.model.cluster.process_actions import Send
+from wavetank.model.cluster.rare_user_operations import DeleteWith
 
 
 def harm() -> str | None:

@@ -1,8 +1,8 @@
 """A pod is force-deleted and recreated while its kubelet is about to report a status."""
 
 from tests.core.defects.upstream.nodes_support import Run, pod
+from wavetank.model.cluster.process_actions import Reconcile, Send
 from wavetank.model.cluster.users import Apply, DeletePod
-from wavetank.model.cluster.work import Reconcile, Send
 
 
 def harm() -> str | None:

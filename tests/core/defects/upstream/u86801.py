@@ -2,7 +2,7 @@
 
 from tests.core.defects.upstream.apps_support import STATEFUL_SETS, Cluster, stateful_set
 from wavetank.model.cluster.failures import Crash
-from wavetank.model.cluster.rare_wishes import DeleteWith
+from wavetank.model.cluster.rare_user_operations import DeleteWith
 from wavetank.model.cluster.users import Apply, RollOut, Scale
 
 

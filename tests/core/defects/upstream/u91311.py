@@ -1,7 +1,7 @@
 """A Service is deleted in the foreground."""
 
 from tests.core.defects.upstream.batch_support import Run, service
-from wavetank.model.cluster.rare_wishes import DeleteWith
+from wavetank.model.cluster.rare_user_operations import DeleteWith
 
 
 def harm() -> str | None:

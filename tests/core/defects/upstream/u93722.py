@@ -2,7 +2,7 @@
 
 from tests.core.defects.upstream.nodes_support import LIFECYCLE, N1, Run, pod
 from wavetank.model.api.selectors import Taint, Toleration
-from wavetank.model.cluster.rare_wishes import TaintNode, UntaintNode
+from wavetank.model.cluster.rare_user_operations import TaintNode, UntaintNode
 from wavetank.model.evolve import evolve
 
 

@@ -1,8 +1,8 @@
 """A Service is deleted and recreated before the garbage collector runs."""
 
 from tests.core.defects.upstream.batch_support import Run, pod, service
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply, DeleteObject
-from wavetank.model.cluster.work import CatchUp
 
 
 def harm() -> str | None:

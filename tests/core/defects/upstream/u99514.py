@@ -8,8 +8,8 @@ from tests.core.defects.upstream.apps_support import (
     deployment,
 )
 from wavetank.model.api.autoscaling import cpu_at
-from wavetank.model.api.wire import freeze
-from wavetank.model.cluster.rare_wishes import PutLoad
+from wavetank.model.api.json_mapping import freeze
+from wavetank.model.cluster.rare_user_operations import PutLoad
 
 
 def harm() -> str | None:

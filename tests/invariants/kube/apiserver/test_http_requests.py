@@ -8,7 +8,7 @@ from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
-from wavetank.search.generation.api.probes import field_probes, packed
+from wavetank.search.generation.api.field_overrides import field_probes, packed
 from wavetank.search.generation.api.sessions import SUBJECT, session_names
 from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds

@@ -12,22 +12,22 @@ from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.checker import Checker
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.wire import freeze
 from wavetank.model.assembled.full import FULL
 from wavetank.model.assembled.full_state import FullConfig
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.cluster.process_actions import Send
 from wavetank.model.cluster.suspension import SuspendHandler
 from wavetank.model.cluster.users import Apply
-from wavetank.model.cluster.work import Send
 from wavetank.model.frozen_map import FrozenMap
 
 WEB = FrozenMap({"app": "web"})

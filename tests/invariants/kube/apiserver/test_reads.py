@@ -19,7 +19,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Transition
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 POD = PLANE.objects("Pod")[0]
 KEY = store_key("Pod", key_of(POD))

@@ -8,19 +8,19 @@ from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.pod_sizes import allocated_spec, counted_spec
 from wavetank.model.api.quota import LimitRange
-from wavetank.model.api.wire import freeze
+from wavetank.model.api.resize_resources import allocated_spec, counted_spec
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.failures import CrashNode
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 
 SMALL = ResourceRequirements(FrozenMap({"cpu": 100}))
@@ -73,7 +73,9 @@ def test_a_limit_range_may_add_defaults_to_containers_that_the_resize_does_not_n
     ids=["overwrites a request", "adds a request without a default"],
 )
 def test_a_limit_range_excuses_no_other_change(old, new):
-    with apply_edits([SourceEdit("wavetank.model.apiserver.admission.limits", "_with", old, new)]):
+    with apply_edits(
+        [SourceEdit("wavetank.model.apiserver.admission.limit_ranger", "_with", old, new)]
+    ):
         findings = resize_sidecar().findings
     assert any("spec.containers changed" in each.evidence[0] for each in findings)
 
@@ -104,5 +106,5 @@ def test_a_kubelet_that_rejects_a_pod_for_such_a_request_is_noticed():
 
     assert not reboot()
     fault = ("_combined", "with_desired or ACTUAL not in rest", "with_desired or not held")
-    with apply_edits([SourceEdit("wavetank.model.api.pod_sizes", *fault)]):
+    with apply_edits([SourceEdit("wavetank.model.api.resize_resources", *fault)]):
         assert "OutOfmemory" in reboot()[0].evidence[0]

@@ -27,14 +27,14 @@ from wavetank.invariants.kube.apiserver.updates import (
 )
 from wavetank.invariants.kube.kubelet.pod_status import container_restart_count_never_decreases
 from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.requests import Delete, Response, Update, UpdateStatus
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 STEP = PassTime(1)
 POD = PLANE.objects("Pod")[0]

@@ -12,8 +12,8 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import BreakWatch
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Relist
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Receive, Relist
 
 PODS = "scheduler/Pod"
 

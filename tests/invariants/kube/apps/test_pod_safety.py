@@ -3,7 +3,7 @@
 from wavetank.invariants.kube.apps.pod_safety import RunningPods, pod_name_runs_on_at_most_one_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodStarted, PodStopped
-from wavetank.model.sorts import NodeName, Uid
+from wavetank.model.semantic_types import NodeName, Uid
 
 N1, N2 = NodeName("n1"), NodeName("n2")
 OLD, NEW = Uid("uid-1"), Uid("uid-2")

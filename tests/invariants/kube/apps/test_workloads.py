@@ -37,6 +37,7 @@ from wavetank.model.api.daemon_set import (
     DaemonSetUpdateStrategy,
     NodeByNode,
 )
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import (
@@ -55,7 +56,6 @@ from wavetank.model.api.storage import (
     PersistentVolumeClaimSpec,
     StorageClass,
 )
-from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.api.workloads import (
     Deployment,
     DeploymentSpec,
@@ -68,7 +68,7 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.controllers import deployment, replica_set
-from wavetank.model.controllers.daemon_set import placing
+from wavetank.model.controllers.daemon_set import planning as placing
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
 from wavetank.model.controllers.stateful_set import controller as sets
 from wavetank.model.frozen_map import FrozenMap

@@ -39,7 +39,7 @@ from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 JOB = evolve(
     batch_job(JobSpec(2, 2, 1, LabelSelector())), metadata=ObjectMeta("work", uid=Uid("job"))

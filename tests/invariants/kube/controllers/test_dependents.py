@@ -70,7 +70,7 @@ from wavetank.model.api.storage import (
     PersistentVolumeClaim,
 )
 from wavetank.model.api.workloads import DeploymentStatus, ReplicaSet
-from wavetank.model.apiserver.ranges import ADDRESSES, RangeAllocation
+from wavetank.model.apiserver.range_allocator import ADDRESSES, RangeAllocation
 from wavetank.model.apiserver.requests import Create, Delete, Update
 from wavetank.model.assembled.fair_round import fair_round
 from wavetank.model.assembled.kube import KUBE
@@ -81,7 +81,7 @@ from wavetank.model.controllers.stateful_set.members import new_pod as new_membe
 from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,8 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.failures import BreakWatch
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Relist
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import CatchUp, Receive, Relist
 from wavetank.model.interface import Action, Transition
 
 POD = key_of(BEFORE.objects("Pod")[0])

@@ -27,8 +27,8 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.cluster.containers import LoseReadiness
 from wavetank.model.cluster.failures import BreakWatch, RefuseWrite
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
 from wavetank.model.cluster.users import DeletePod
-from wavetank.model.cluster.work import CatchUp, Reconcile
 from wavetank.model.frozen_map import FrozenMap
 
 ON_EVENT = "controller_enqueues_event_that_needs_reconcile"

@@ -24,8 +24,8 @@ from wavetank.model.assembled.kube import ON_REQUEST, STOCK
 from wavetank.model.assembled.served_cluster import ONLY_FOR_CLIENTS
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.failures import Crash
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
 from wavetank.model.cluster.users import DeletePod, Scale
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.frozen_map import FrozenMap
 
 TWICE = "controller_creates_no_duplicate_dependents"

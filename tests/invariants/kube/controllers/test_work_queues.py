@@ -9,7 +9,7 @@ from wavetank.invariants.reference.controllers.work_queues import (
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 ME = ProcessName("job-controller")
 ASK = Get("Job", "default/work")

@@ -15,21 +15,14 @@ from wavetank.core.variants.kubelet import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassUntilDue
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply, DeletePod
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
-from wavetank.model.kubelet import (
-    containers,
-    hooks,
-    pressure,
-    probes,
-    probing,
-    references,
-    reporting,
-    status,
-    stopping,
-)
+from wavetank.model.kubelet import containers, hooks, pressure, probes, references, status
+from wavetank.model.kubelet import probe_manager as probing
+from wavetank.model.kubelet import status_manager as reporting
+from wavetank.model.kubelet import termination as stopping
 from wavetank.model.machines.commands import KillPod
 
 WISHES: dict[str, dict[int, Action]] = {

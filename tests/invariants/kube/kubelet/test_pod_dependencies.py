@@ -17,7 +17,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 MOUNTING_SPEC = DEFECT.config.objects[1].spec.template.spec
 

@@ -15,7 +15,7 @@ from wavetank.invariants.reference.kubelet.running_pods import kubelet_starts_on
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodStarted
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 
 def test_a_machine_promises_no_more_than_it_has() -> None:

@@ -30,7 +30,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.users import Apply, DeleteObject
-from wavetank.model.controllers.databases import DATABASE, database
+from wavetank.model.controllers.database_operator import DATABASE, database
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 

@@ -6,9 +6,9 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.kube.scheduler import device_allocation as devices
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import owner_of, store_key_of
 from wavetank.model.api.meta import Unread, key_of
-from wavetank.model.api.wire import freeze
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.evolve import evolve

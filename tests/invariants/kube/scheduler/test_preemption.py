@@ -33,9 +33,9 @@ from wavetank.model.apiserver.requests import Get, Request, Response
 from wavetank.model.client.observed import Asked, MakesRoom, ReconcileBegan
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler import preempting
+from wavetank.model.scheduler import preemption_executor as preempting
 from wavetank.model.scheduler.scheduler import SCHEDULER
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 
 def pod(name: str, node: str, priority: int, cpu: int, since: int = 0) -> Pod:

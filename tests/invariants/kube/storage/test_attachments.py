@@ -12,18 +12,18 @@ from wavetank.invariants.kube.storage.attachments import rwo_volume_attached_to_
 from wavetank.invariants.reference.scheduler.placement import (
     scheduler_respects_volume_topology_and_limits,
 )
-from wavetank.model.api.attachment import with_attached
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import Node
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec, VolumeStatus
-from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.volume_attachment import with_attached
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.scheduler import volumes
 from wavetank.model.scheduler.scheduler import SCHEDULER
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 PLANE = KUBE.start(KubeConfig(objects=(storage(),)))
 IN_ZONE_B = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-b"]}

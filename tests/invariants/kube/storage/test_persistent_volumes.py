@@ -19,13 +19,13 @@ from wavetank.invariants.reference.storage.persistent_volumes import (
     pv_deleted_only_if_unclaimed_with_delete_policy,
     pvc_binds_smallest_matching_pv,
 )
-from wavetank.model.api.attachment import with_attached, with_in_use
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.storage import (
     PersistentVolume,
     PersistentVolumeSpec,
 )
-from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.volume_attachment import with_attached, with_in_use
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap

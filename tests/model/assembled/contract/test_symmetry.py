@@ -1,7 +1,7 @@
 """No member of a group is special: under other names everything goes on alike, by other names.
 
 A world whose members are renamed steps to the renamed world under the renamed action. That holds
-only if every place where a member's id stands says so (``model/sorts.py``), which is what this
+only if every place where a member's id stands says so (``model/semantic_types.py``), which is what this
 asks. Two things are by name: how long a node waits before it stands for election, which stands for
 a draw (each other outcome of it is the action ``time_out``), so no clock ticks here; and in which
 order a node puts down what it sends to different members.
@@ -26,7 +26,7 @@ from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.message import Message
 from wavetank.model.renaming import renamed
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 CONFIGS = {
     "everything": RaftConfig(terms=9, changes=4, transfers=2, forgets=1, reads=4),

@@ -14,10 +14,19 @@ from wavetank.model.canonical import values_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.interface import Model
-from wavetank.model.raft.group.form import lowest_living_term
+from wavetank.model.raft.group.canonical_form import lowest_living_term
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.renaming import renamed
-from wavetank.model.sorts import Address, Mark, Moment, Revision, Since, Stamp, Term, Version
+from wavetank.model.semantic_types import (
+    Address,
+    Mark,
+    Moment,
+    Revision,
+    Since,
+    Stamp,
+    Term,
+    Version,
+)
 
 MORE = 256
 """So many uids more were given in the twin of a control plane: a pod's address ends as before, and

@@ -23,9 +23,7 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import Crash, LoseAnswer
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.servers import CrashServer, RestartServer, ServerReceives
-from wavetank.model.cluster.users import Scale
-from wavetank.model.cluster.work import (
+from wavetank.model.cluster.process_actions import (
     CatchUp,
     Receive,
     ReceiveAnswer,
@@ -33,9 +31,11 @@ from wavetank.model.cluster.work import (
     Restart,
     Send,
 )
+from wavetank.model.cluster.servers import CrashServer, RestartServer, ServerReceives
+from wavetank.model.cluster.users import Scale
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.etcd.requests import Reply, TxnReply
 from wavetank.model.etcd.watch_actions import FillStream
 from wavetank.model.interface import Action, Observation

@@ -12,10 +12,10 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.full import FULL, ConnectApiServer, ElectFirst, TimeOutWrite, WorkOff
 from wavetank.model.assembled.full_state import FullConfig, FullWorld
 from wavetank.model.cluster.failures import LoseAnswer
-from wavetank.model.cluster.over_etcd import begin_list
+from wavetank.model.cluster.process_actions import CatchUp, Receive, ReceiveAnswer, Reconcile, Send
+from wavetank.model.cluster.replicated_etcd import begin_list
 from wavetank.model.cluster.servers import Reconnect
-from wavetank.model.cluster.work import CatchUp, Receive, ReceiveAnswer, Reconcile, Send
-from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.interface import Action
 
 SETS, SCHEDULER = "replicaset-controller", "scheduler"

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.objects import decode_object
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import ResourceQuota
-from wavetank.model.api.wire import thaw
-from wavetank.model.apiserver.atomic import handle
+from wavetank.model.apiserver.atomic_runner import handle
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.apiserver.transaction import Mint
 from wavetank.model.assembled.fair_round import fair_round

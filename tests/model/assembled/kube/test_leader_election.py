@@ -28,7 +28,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.leadership import Campaign, StopLeader, leaders
 from wavetank.model.cluster.observed import ApiEvent, StoppedLeading
-from wavetank.model.cluster.work import CatchUp, Reconcile
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 

@@ -24,8 +24,8 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.failures import BreakWatch
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Scale
-from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 

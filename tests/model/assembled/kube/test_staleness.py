@@ -20,8 +20,8 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import BreakWatch, Crash
+from wavetank.model.cluster.process_actions import CatchUp, Relist, Restart
 from wavetank.model.cluster.servers import Reconnect
-from wavetank.model.cluster.work import CatchUp, Relist, Restart
 from wavetank.model.interface import Action
 from wavetank.search.walks.random_walk import generate_episodes
 

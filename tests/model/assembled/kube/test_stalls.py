@@ -10,9 +10,9 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.assembled.kube import KUBE
-from wavetank.model.cluster.rare_wishes import DeleteWith
+from wavetank.model.cluster.process_actions import Receive, Reconcile
+from wavetank.model.cluster.rare_user_operations import DeleteWith
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import Receive, Reconcile
 from wavetank.search.generation.clusters import Cluster, build_cluster
 from wavetank.search.scenarios.player import Player
 

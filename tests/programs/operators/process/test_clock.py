@@ -20,8 +20,8 @@ from wavetank.core.support.errors import BadInput
 pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.programs.operators.process import clock
-from wavetank.programs.operators.process.group import ProcessGroup
 from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.serve.handler import ServerResponse
 
 URL = "http://127.0.0.1:1"

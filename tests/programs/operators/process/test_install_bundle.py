@@ -13,7 +13,7 @@ from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.processes import free_ports
 from wavetank.core.traces.trace_file import dump_trace
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.manager import manager_of, operator_user
 from wavetank.programs.operators.permissions import MissingRule, describe_missing_rules

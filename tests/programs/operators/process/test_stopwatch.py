@@ -15,8 +15,8 @@ pytest.importorskip("h11", reason="pip install h11")
 from tests.clock import eventually
 from tests.programs.operators.process.test_clock import URL
 from tests.programs.operators.process.test_process_hunt import KILL, after_creation, hunt_for
-from wavetank.programs.operators.process import group
-from wavetank.programs.operators.process.group import GroupUsage, ProcessGroup
+from wavetank.programs.operators.process import process_group as group
+from wavetank.programs.operators.process.process_group import GroupUsage, ProcessGroup
 from wavetank.programs.operators.process.stopwatch import CutShortError, Lap, Stopwatch
 from wavetank.programs.operators.process.webhooks import OperatorWebhooks
 

@@ -20,7 +20,7 @@ from wavetank.model.raft.log import Log, Snapshot, is_up_to_date
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, NodeConfig
 from wavetank.model.raft.quorum import committed_index
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.raft_trace.event import Event
 from wavetank.selftest.conformance.raft_trace.read import parse_trace
 from wavetank.selftest.conformance.raft_trace.record import Plan, record

@@ -2,7 +2,7 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.etcd import VARIANTS
-from wavetank.model.sorts import Index
+from wavetank.model.semantic_types import Index
 
 
 def defragmented_index(applied: Index, on_disk: Index) -> Index:

@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.etcd import VARIANTS
 from wavetank.model.etcd.backend import Backend
-from wavetank.model.sorts import Revision
+from wavetank.model.semantic_types import Revision
 
 
 def revision_at_start(backend: Backend) -> Revision:

@@ -1,11 +1,11 @@
 """A10: an operator updates a whole object unconditionally, and reverts a user's change."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.apiserver.requests import Update
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.databases import database
+from wavetank.model.controllers.database_operator import database
 from wavetank.model.frozen_map import FrozenMap
 
 
@@ -38,5 +38,7 @@ DEFECT = Defect(
     breaks=("no_lost_update",),
     faults="none (a concurrent update by a user)",
     config=database_operator_config(database("db", 2, 1), faults={}),
-    replaces=(Replacement("wavetank.model.controllers.databases", "written_back", written_back),),
+    replaces=(
+        Replacement("wavetank.model.controllers.database_operator", "written_back", written_back),
+    ),
 )

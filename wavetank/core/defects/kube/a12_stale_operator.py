@@ -26,5 +26,7 @@ DEFECT = Defect(
     config=database_operator_config(
         faults={"crash process": 2, "reconnect": 2, "stall api server": 1}, servers=2
     ),
-    replaces=(Replacement("wavetank.model.controllers.databases", "deletion_of", deletion_of),),
+    replaces=(
+        Replacement("wavetank.model.controllers.database_operator", "deletion_of", deletion_of),
+    ),
 )

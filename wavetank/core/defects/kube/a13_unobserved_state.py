@@ -7,7 +7,7 @@ from wavetank.core.defects.kube.a10_unconditional_update import database_operato
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import example_node
-from wavetank.model.controllers.databases import database
+from wavetank.model.controllers.database_operator import database
 
 
 def may_go(pod: Pod | None) -> bool:
@@ -29,5 +29,5 @@ DEFECT = Defect(
         nodes=(example_node("n1", "zone-a"),),
         controllers=("scheduler", "database-operator"),
     ),
-    replaces=(Replacement("wavetank.model.controllers.databases", "may_go", may_go),),
+    replaces=(Replacement("wavetank.model.controllers.database_operator", "may_go", may_go),),
 )

@@ -2,9 +2,9 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.a10_unconditional_update import database_operator_config
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.controllers.databases import database
+from wavetank.model.controllers.database_operator import database
 
 
 def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
@@ -24,5 +24,7 @@ DEFECT = Defect(
     config=database_operator_config(
         database("db", 1, 2), faults={"crash process": 2}, others=("persistentvolume-binder",)
     ),
-    replaces=(Replacement("wavetank.model.controllers.databases", "is_too_small", is_too_small),),
+    replaces=(
+        Replacement("wavetank.model.controllers.database_operator", "is_too_small", is_too_small),
+    ),
 )

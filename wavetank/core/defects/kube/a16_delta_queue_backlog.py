@@ -6,7 +6,7 @@ therefore modelled as a change that the informer has not received yet, while tim
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.defects.kube.a10_unconditional_update import database_operator_config
-from wavetank.model.controllers.databases import database
+from wavetank.model.controllers.database_operator import database
 from wavetank.model.evolve import evolve
 
 DEFECT = Anomaly(

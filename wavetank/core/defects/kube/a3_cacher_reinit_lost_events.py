@@ -4,9 +4,9 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.apiserver.watch_cache import Change, Window
-from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import Cast
 
 
 def close_watches(cast: Cast, plane: ControlPlane, process: str) -> ControlPlane:

@@ -4,7 +4,7 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.apiserver.options import EXACT, ListOptions
 from wavetank.model.assembled.kube import STOCK
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.reader import READER
+from wavetank.model.controllers.read_only_client import READER
 
 WITH_READER = KubeConfig(
     controllers=tuple(each.name for each in (*STOCK, READER)),

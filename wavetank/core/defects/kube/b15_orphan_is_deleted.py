@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import minimal_config, web_replica_set, with_metadata
 from wavetank.model.controllers.replica_set import new_pod
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 
 _SET = with_metadata(web_replica_set(0), uid=Uid("uid-0001"))
 _SURPLUS = with_metadata(new_pod(_SET), name="web-1")

@@ -6,7 +6,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program

@@ -1,7 +1,7 @@
 """B7: a rollout scales down old pods as if all new pods were available."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.controllers.deployment_scaling import Strategy
 
 
 def max_scaled_down(strategy: Strategy, total: int, new_unavailable: int) -> int:
@@ -17,6 +17,8 @@ DEFECT = Defect(
     model="kube",
     breaks=("deployment_scale_down_respects_max_unavailable",),
     replaces=(
-        Replacement("wavetank.model.controllers.scaling", "max_scaled_down", max_scaled_down),
+        Replacement(
+            "wavetank.model.controllers.deployment_scaling", "max_scaled_down", max_scaled_down
+        ),
     ),
 )

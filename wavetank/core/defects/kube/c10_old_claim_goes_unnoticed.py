@@ -1,9 +1,9 @@
 """C10: a StatefulSet that is scaled down and up again waits for a claim that is already gone."""
 
 from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet, StatefulSetSpec
-from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 
 _WEB = web_deployment().spec

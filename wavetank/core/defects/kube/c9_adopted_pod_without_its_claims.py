@@ -1,9 +1,9 @@
 """C9: a StatefulSet adopts a pod that lacks one of its volumes, and cannot fix the pod."""
 
 from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.json_mapping import Json, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
-from wavetank.model.api.wire import Json, freeze
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 

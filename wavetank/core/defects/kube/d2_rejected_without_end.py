@@ -7,9 +7,9 @@ from attrs import evolve
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
-from wavetank.model.controllers.daemon_set.placing import Plan
+from wavetank.model.controllers.daemon_set.planning import Plan
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 

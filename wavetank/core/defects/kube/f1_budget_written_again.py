@@ -10,7 +10,7 @@ from wavetank.model.api.policy import (
     PodDisruptionBudgetStatus,
 )
 from wavetank.model.apiserver.requests import Get, Response, UpdateStatus
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap

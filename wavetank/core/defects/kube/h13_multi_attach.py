@@ -3,6 +3,7 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import ResourceRequirements
 from wavetank.model.api.storage import (
@@ -10,7 +11,6 @@ from wavetank.model.api.storage import (
     PersistentVolumeClaimSpec,
     StorageClass,
 )
-from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap

@@ -4,8 +4,8 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.defects.kube.h13_multi_attach import with_volume
 from wavetank.core.variants.building_blocks import with_template
 from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap

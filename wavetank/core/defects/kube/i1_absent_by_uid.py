@@ -11,7 +11,7 @@ from wavetank.core.variants.building_blocks import (
 )
 from wavetank.model.api.meta import KubeObject, OwnerReference
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.client.view import View
 from wavetank.model.controllers.garbage_collector import GONE, dependents_of, looked_up
 from wavetank.model.program import Program

@@ -2,11 +2,11 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.building_blocks import minimal_config
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.effects import Ask
 from wavetank.model.client.view import View
-from wavetank.model.controllers.databases import database, hold, steps
+from wavetank.model.controllers.database_operator import database, hold, steps
 from wavetank.model.program import Program
 
 
@@ -30,5 +30,7 @@ DEFECT = Defect(
     config=minimal_config(
         database("db", 1, 1), nodes=0, warm_up=0, controllers=("database-operator",)
     ),
-    replaces=(Replacement("wavetank.model.controllers.databases", "hold", add_finalizer_last),),
+    replaces=(
+        Replacement("wavetank.model.controllers.database_operator", "hold", add_finalizer_last),
+    ),
 )

@@ -10,7 +10,7 @@ from wavetank.core.defects.source_edit import SourceEdit
 from wavetank.core.variants.building_blocks import minimal_config, web_pod, with_spec
 from wavetank.model.frozen_map import FrozenMap
 
-_SLICING = "wavetank.model.controllers.slicing"
+_SLICING = "wavetank.model.controllers.endpoint_slice_packing"
 
 DEFECT = Defect(
     id="J22",

@@ -4,11 +4,11 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.j1_address_repaired_too_early import DEFECT as J1
+from wavetank.model.api.json_mapping import Rest
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.wire import Rest
-from wavetank.model.apiserver.addresses import node_port
-from wavetank.model.apiserver.ranges import PORTS, number_of
+from wavetank.model.apiserver.range_allocator import PORTS, number_of
+from wavetank.model.apiserver.service_allocation import node_port
 from wavetank.model.frozen_map import FrozenMap
 
 

@@ -31,5 +31,5 @@ DEFECT = Defect(
         upgraded_api_servers=("api-2",),
         faults=FrozenMap({"reconnect": 2}),
     ),
-    replaces=(Replacement("wavetank.model.apiserver.ranges", "is_mirrored", is_mirrored),),
+    replaces=(Replacement("wavetank.model.apiserver.range_allocator", "is_mirrored", is_mirrored),),
 )

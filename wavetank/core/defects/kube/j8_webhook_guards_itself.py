@@ -2,10 +2,10 @@
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB
+from wavetank.model.api.json_mapping import Rest, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.webhooks import ValidatingWebhookConfiguration
-from wavetank.model.api.wire import Rest, freeze
-from wavetank.model.apiserver.admission.behaviour import ANNOTATION
+from wavetank.model.apiserver.admission.simulated_webhooks import ANNOTATION
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 

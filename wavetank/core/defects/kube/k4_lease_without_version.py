@@ -4,7 +4,7 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.k1_lease_two_leaders import leader_election_config
 from wavetank.model.api.coordination import LeaseSpec
 from wavetank.model.apiserver.requests import Update
-from wavetank.model.client.candidacy import Candidacy
+from wavetank.model.client.election_state import Candidacy
 from wavetank.model.client.leader_election import lease_of
 
 

@@ -4,8 +4,8 @@ from typing import Any
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.k1_lease_two_leaders import leader_election_config
-from wavetank.model.client.asks import Ask, Look
-from wavetank.model.client.candidacy import Candidacy
+from wavetank.model.client.effects import Ask, Look
+from wavetank.model.client.election_state import Candidacy
 from wavetank.model.client.view import View
 from wavetank.model.program import Program
 

@@ -6,8 +6,8 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscalerSpec,
     ScaleTarget,
 )
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.evolve import evolve

@@ -19,5 +19,5 @@ DEFECT = Defect(
     breaks=("kube_proxy_rules_match_cache", "service_with_ready_pod_eventually_responds"),
     faults="none (fewer pods than zones)",
     config=traffic_distribution(),
-    replaces=(Replacement("wavetank.model.services.nearness", "is_followed", is_followed),),
+    replaces=(Replacement("wavetank.model.services.topology_routing", "is_followed", is_followed),),
 )

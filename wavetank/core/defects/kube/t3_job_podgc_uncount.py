@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import KubeConfig, batch_job
-from wavetank.model.controllers.job.before_tracking import sync_untracked
+from wavetank.model.controllers.job.legacy_tracking import sync_untracked
 
 DEFECT = Defect(
     id="T3",

@@ -4,8 +4,8 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, batch_job
-from wavetank.model.controllers.cron_job.clock import Zone
 from wavetank.model.controllers.cron_job.schedule import Schedule
+from wavetank.model.controllers.cron_job.time_zones import Zone
 
 MAX_MISSED_SCHEDULES = 100
 

@@ -8,7 +8,7 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.group import REPLICATION_ONLY
 from wavetank.model.raft.quorum import VoteResult, committed_index, has_quorum, vote_result
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def joint_has_quorum(configuration: Configuration, agree: Collection[MemberId]) -> bool:

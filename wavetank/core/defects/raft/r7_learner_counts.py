@@ -8,7 +8,7 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.group import REPLICATION_ONLY
 from wavetank.model.raft.quorum import committed_index
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 
 def joint_committed_index(configuration: Configuration, match: Mapping[MemberId, Index]) -> Index:

@@ -6,7 +6,7 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.raft.group.group import REPLICATION_ONLY
 from wavetank.model.raft.node import Node
 from wavetank.model.raft.read import answer_read
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 
 def begin_read(node: Node, context: str, origin: MemberId) -> Node:

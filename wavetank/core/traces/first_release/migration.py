@@ -32,8 +32,8 @@ from wavetank.core.traces.codec import to_json_data
 from wavetank.core.traces.first_release.recognition import OBJECT_LISTS, RAFT_ACTIONS_OF_FULL
 from wavetank.core.traces.trace import TRACE_VERSION, Trace
 from wavetank.invariants.renamed import present_name
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Relist
 from wavetank.model.cluster.servers import follow_etcd
-from wavetank.model.cluster.work import CatchUp, Receive, Relist
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_of
 

@@ -14,7 +14,6 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
 from wavetank.core.traces.codec import from_json_data
-from wavetank.model.annotated import without_sort
 from wavetank.model.api.affinity import (
     Affinity,
     NodeAffinity,
@@ -23,17 +22,18 @@ from wavetank.model.api.affinity import (
     PodAffinityTerm,
 )
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import ObjectMeta, with_condition
 from wavetank.model.api.namespace import Namespace, NamespaceStatus
 from wavetank.model.api.node import NodeStatus
 from wavetank.model.api.pod import Container, PodStatus, PodTemplate, Probe, ResourceRequirements
 from wavetank.model.api.policy import PodDisruptionBudgetSpec
-from wavetank.model.api.rows import KINDS
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm
 from wavetank.model.api.service import Endpoint, EndpointConditions, ObjectReference
 from wavetank.model.api.workloads import DeploymentStatus, DeploymentStrategy, RollingUpdate
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.type_structure import without_sort
 
 Fields = dict[str, Any]
 

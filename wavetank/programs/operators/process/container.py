@@ -13,7 +13,7 @@ from itertools import dropwhile
 from pathlib import PurePosixPath
 from typing import Any
 
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.cluster.cluster import ControlPlane
 

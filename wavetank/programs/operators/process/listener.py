@@ -9,7 +9,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from wavetank.programs.operators.transport import ServerConnection
-from wavetank.programs.serve.foreign_requests import why_foreign
+from wavetank.programs.serve.cross_origin import why_foreign
 from wavetank.programs.serve.handler import IncomingRequest, error_response
 from wavetank.programs.serve.server import HOST
 from wavetank.programs.serve.wire import BadRequestError

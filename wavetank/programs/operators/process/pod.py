@@ -18,7 +18,7 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.json_text import json_text
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.operators.manager import manager_of
 from wavetank.programs.operators.process import certificates
@@ -29,9 +29,9 @@ from wavetank.programs.operators.process.container import (
     expand,
     flag_name,
 )
-from wavetank.programs.operators.process.group import ProcessGroup, kubeconfig_in
 from wavetank.programs.operators.process.isolation import Namespaces
 from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.operators.process.process_group import ProcessGroup, kubeconfig_in
 from wavetank.programs.operators.process.proxy import attach_proxy
 from wavetank.programs.operators.process.volume_files import replace_files, write_in_place
 from wavetank.programs.operators.process.webhook_routes import own_webhooks, service_names

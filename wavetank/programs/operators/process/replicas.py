@@ -16,8 +16,8 @@ from weakref import WeakKeyDictionary
 
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.lifecycle import UPGRADE
-from wavetank.programs.operators.process.group import ProcessGroup
 from wavetank.programs.operators.process.pod import OperatorPod
+from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation, is_election
 from wavetank.programs.operators.process.simulation import (
     ProcessSimulation,

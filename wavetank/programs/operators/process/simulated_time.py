@@ -23,8 +23,8 @@ from wavetank.model.assembled.served import BEGINS
 from wavetank.model.cluster.clock import due_in
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.programs.operators.process.certificate_expiry import GRACE_S, CertificateExpiry
 from wavetank.programs.operators.process.clock import GO_VARIABLES, UncontrollableError
-from wavetank.programs.operators.process.expiry import GRACE_S, CertificateExpiry
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.process.simulation import (
     HOT_LOOP_WRITES,

@@ -20,14 +20,14 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.served.final_state import IGNORED_KINDS, final_state
-from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.lifecycle import RESTART, WAIT, format_duration
-from wavetank.programs.operators.process.group import ProcessGroup
 from wavetank.programs.operators.process.pod import OperatorPod
+from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.operators.process.stopwatch import CutShortError as CutShortError
 from wavetank.programs.operators.process.stopwatch import Lap, Stopwatch
 from wavetank.programs.operators.process.webhooks import OperatorWebhooks

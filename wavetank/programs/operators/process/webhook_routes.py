@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.model.api.carried import items_of, within
-from wavetank.model.api.custom import CustomResourceDefinition
-from wavetank.model.api.objects import encode_object
-from wavetank.model.api.wire import Rest
-from wavetank.model.apiserver.admission.behaviour import behaviour_in
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.apiserver.admission.simulated_webhooks import behaviour_in
 from wavetank.model.apiserver.real_conversion import has_real_webhook
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.same import once
+from wavetank.model.identity_cache import once
 from wavetank.programs.operators.manager import Manager, manager_of
 
 DEFAULT_PORT = 9443

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from attrs import evolve
 
-from wavetank.model.api.carried import text_of, within
-from wavetank.model.apiserver.admission.behaviour import ANNOTATION
-from wavetank.model.apiserver.admission.recorded import Callout, WebhookReply
+from wavetank.model.api.untyped_fields import text_of, within
+from wavetank.model.apiserver.admission.recorded_replies import Callout, WebhookReply
+from wavetank.model.apiserver.admission.simulated_webhooks import ANNOTATION
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.operators import USER

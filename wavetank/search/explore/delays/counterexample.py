@@ -9,9 +9,9 @@ from wavetank.core.runs.run import Run, state_after
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.work import CatchUp
+from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.interface import Action, Model
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.search.explore.delays.scheduler import process_of
 
 

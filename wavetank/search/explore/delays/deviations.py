@@ -13,7 +13,7 @@ from attrs import frozen
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import BreakWatch, Crash, LoseAnswer, RefuseWrite, SlowAnswer
-from wavetank.model.cluster.work import Receive, Send
+from wavetank.model.cluster.process_actions import Receive, Send
 from wavetank.model.interface import Action, Rule
 from wavetank.search.explore.delays.scheduler import FairScheduler, lane_of, process_of
 

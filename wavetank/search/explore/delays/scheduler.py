@@ -27,11 +27,18 @@ from wavetank.model.client.process import free_keys
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.leadership import Campaign
+from wavetank.model.cluster.process_actions import (
+    CatchUp,
+    Receive,
+    ReceiveAnswer,
+    Reconcile,
+    Relist,
+    Send,
+)
 from wavetank.model.cluster.servers import follow_etcd
-from wavetank.model.cluster.work import CatchUp, Receive, ReceiveAnswer, Reconcile, Relist, Send
 from wavetank.model.interface import Action
 from wavetank.model.scheduler.memory import Memory as SchedulerMemory
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 
 MAX_EFFORT = 2000
 """Number of requests and passes after which the scheduler stops waiting for rest."""

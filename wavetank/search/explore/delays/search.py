@@ -37,9 +37,9 @@ from wavetank.model.interface import Action, Row
 from wavetank.search.explore.delays.counterexample import shorten
 from wavetank.search.explore.delays.deviations import Deviation, deviations_at
 from wavetank.search.explore.delays.scheduler import FairScheduler
-from wavetank.search.explore.direct_space import initial_search_state
 from wavetank.search.explore.fingerprints import Fingerprinter, collision_bound
 from wavetank.search.explore.space import SearchProblem, ViolationFound
+from wavetank.search.explore.unoptimized_space import initial_search_state
 
 ROUND = PassTime(10)
 """The time that passes while a cluster at rest has not converged, as in one calm round."""

@@ -19,7 +19,7 @@ from wavetank.model.network.messages import Network
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.symmetry import anonymous
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.search.explore.fingerprints import Fingerprinter, Interner, MemoTable
 from wavetank.search.explore.raft.recording_network import Queue
 from wavetank.search.explore.symmetry import Renamings, SymmetryLanes

@@ -25,7 +25,11 @@ from wavetank.search.explore.fingerprints import Interner, MemoTable
 from wavetank.search.explore.placeholders import PlaceholderAccessed, placeholder_for
 from wavetank.search.explore.projections import MissingFieldRead, Projections
 from wavetank.search.explore.raft.encoding import FIELD_MASK, SHARED_OFFSET, GroupEncoding, mask_of
-from wavetank.search.explore.raft.member_moves import DeferredCheck, check_transition, has_violation
+from wavetank.search.explore.raft.member_transitions import (
+    DeferredCheck,
+    check_transition,
+    has_violation,
+)
 from wavetank.search.explore.space import ReductionFailed, ViolationFound
 from wavetank.search.explore.symmetry import checking_symmetric_states
 

@@ -19,11 +19,8 @@ from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.transport import ReportSnapshot
-from wavetank.model.sorts import MemberId
-from wavetank.search.explore.direct_space import DirectSpace, SearchState
+from wavetank.model.semantic_types import MemberId
 from wavetank.search.explore.fingerprints import MemoTable
-from wavetank.search.explore.raft.backlogs import Backlogs
-from wavetank.search.explore.raft.bundles import SILENT_ACTIONS, Bundles, BundleStep
 from wavetank.search.explore.raft.encoding import (
     EMPTY_MAP,
     FIELD_MASK,
@@ -37,7 +34,9 @@ from wavetank.search.explore.raft.invariant_checks import (
     InvariantChecks,
     ProjectionCache,
 )
-from wavetank.search.explore.raft.member_moves import LinkView, Move, MoveTable
+from wavetank.search.explore.raft.link_confluence import Backlogs
+from wavetank.search.explore.raft.member_confluence import SILENT_ACTIONS, Bundles, BundleStep
+from wavetank.search.explore.raft.member_transitions import LinkView, Move, MoveTable
 from wavetank.search.explore.raft.monitors import Monitors
 from wavetank.search.explore.raft.recording_network import Link
 from wavetank.search.explore.space import (
@@ -48,6 +47,7 @@ from wavetank.search.explore.space import (
     ViolationFound,
 )
 from wavetank.search.explore.symmetry import Renamings, check_symmetry, checking_symmetric_states
+from wavetank.search.explore.unoptimized_space import DirectSpace, SearchState
 
 TransitionRow = tuple[int, int, MemoTable[int, int], Action]
 """A transition: its delta, the mask and table of an additional delta, and the action."""

@@ -14,9 +14,9 @@ from wavetank.invariants.kube.oracle.api_objects import (
 )
 from wavetank.invariants.kube.oracle.api_updates import update_errors
 from wavetank.invariants.kube.oracle.api_validation import object_errors
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema.openapi import struct, struct_of
-from wavetank.search.generation.api.probes import (
+from wavetank.search.generation.api.field_overrides import (
     Probe,
     changed,
     field_probes,

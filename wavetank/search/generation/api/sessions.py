@@ -16,7 +16,7 @@ from typing import Any
 from wavetank.invariants.kube.oracle.api_patches import (
     merge_patched,
 )
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.requests import PATCH_TYPES
 from wavetank.model.client.flags import BUDGET_CONDITIONS
 from wavetank.model.cluster.config import KubeConfig
@@ -28,7 +28,7 @@ from wavetank.search.generation.api.derived_steps import (
     schema_steps,
     variant_steps,
 )
-from wavetank.search.generation.api.probes import sample_objects
+from wavetank.search.generation.api.field_overrides import sample_objects
 from wavetank.search.generation.api.samples import sample_file
 
 SUBJECT = "api_requests"

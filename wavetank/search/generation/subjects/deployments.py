@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
+from wavetank.model.controllers.deployment_conditions import NO_DEADLINE
 from wavetank.model.controllers.new_replica_set import DESIRED, HASH_LABEL, MOST, REVISION, ROLLBACK
-from wavetank.model.controllers.progress import NO_DEADLINE
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import Draft, Manifest
 from wavetank.search.generation.nodes import add_nodes

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.controllers.job.indexes import INDEX
-from wavetank.model.controllers.job.tally import TRACKING
+from wavetank.model.controllers.job.pod_counts import TRACKING
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import EXIT_CODES
 from wavetank.search.generation.choices import Choices

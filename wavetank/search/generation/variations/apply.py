@@ -16,10 +16,10 @@ from zlib import crc32
 
 from wavetank.model.api.codec import Undecodable
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.kinds import causes_of_new
-from wavetank.model.api.objects import as_stored
-from wavetank.model.api.rows import KINDS
-from wavetank.model.apiserver.strictness import causes_of_manifest
+from wavetank.model.api.object_codec import as_stored
+from wavetank.model.apiserver.strict_validation import causes_of_manifest
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.competing_pods import RULES

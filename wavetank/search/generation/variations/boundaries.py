@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any
 
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.schema.omitted import is_written
+from wavetank.model.api.schema.omitempty import is_written
 from wavetank.search.generation.draft import Manifest, copied
 
 INT32_MAX = 2**31 - 1

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.release import RELEASES
 from wavetank.selftest.conformance.cluster.replay import OPTIONAL_CONTROLLERS
 from wavetank.selftest.conformance.json_lines import read_json_lines

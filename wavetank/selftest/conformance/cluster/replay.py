@@ -12,8 +12,8 @@ from typing import Any
 
 from wavetank.core.extensions import invariant_named
 from wavetank.invariants.checker import Checker
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT
 from wavetank.model.apiserver.requests import target_of
 from wavetank.model.assembled.served import FOR_CLIENTS, served_layer
@@ -24,17 +24,17 @@ from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import RefuseWrite
+from wavetank.model.cluster.process_actions import ASKING, CatchUp, Receive, Reconcile, Send
 from wavetank.model.cluster.servers import follow_etcd
-from wavetank.model.cluster.work import ASKING, CatchUp, Receive, Reconcile, Send
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.job.controller import JOB_1_34
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
-from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
+from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_1_34
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Transition
-from wavetank.model.sorts import ProcessName
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.stored_names import stored_name
 from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
 from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 from wavetank.model.api.coordination import NODE_LEASES
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, FaultGate
 from wavetank.selftest.conformance.cluster.snapshots import take_snapshot

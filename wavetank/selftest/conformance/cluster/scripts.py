@@ -49,7 +49,7 @@ from typing import Any
 import yaml
 
 from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, VERBS
 from wavetank.selftest.conformance.cluster.replay import OPTIONAL_CONTROLLERS
 from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient

@@ -29,7 +29,7 @@ from wavetank.model.apiserver.requests import Update
 from wavetank.model.controllers import deployment as controllers
 from wavetank.model.controllers import new_replica_set as versions
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.single_reconcile import requests_of
 

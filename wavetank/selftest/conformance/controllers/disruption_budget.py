@@ -17,7 +17,7 @@ from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.controllers.disruption import DISRUPTION_1_20
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.single_reconcile import NOW, requests_of
 

@@ -14,6 +14,7 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscalerSpec,
     ScaleTarget,
 )
+from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta, condition, key_of
 from wavetank.model.api.pod import (
     Container,
@@ -25,14 +26,13 @@ from wavetank.model.api.pod import (
 )
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Update, UpdateStatus
 from wavetank.model.controllers.autoscaling.behavior import History
 from wavetank.model.controllers.autoscaling.controller import AUTOSCALER_1_20
 from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.single_reconcile import NOW, run_reconcile
 

@@ -12,9 +12,9 @@ from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, pod_template
 from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
-from wavetank.model.controllers.job.before_tracking import JOB_1_20
+from wavetank.model.controllers.job.legacy_tracking import JOB_1_20
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.single_reconcile import run_reconcile
 

@@ -14,7 +14,7 @@ from wavetank.model.kubelet.kubelet import kubelet
 from wavetank.model.kubelet.status import phase_of, still_runs
 from wavetank.model.machines.container import ContainerRun, stage_of
 from wavetank.model.machines.machine import Machine, Sandbox
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.objects import decode_recorded
 from wavetank.selftest.conformance.controllers.single_reconcile import run_reconcile

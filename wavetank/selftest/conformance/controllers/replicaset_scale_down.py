@@ -20,7 +20,7 @@ from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.controllers.replica_set import REPLICA_SET_1_20
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.objects import decode_recorded
 from wavetank.selftest.conformance.controllers.single_reconcile import requests_of

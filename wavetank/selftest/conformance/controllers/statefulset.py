@@ -25,7 +25,7 @@ from wavetank.model.apiserver.requests import Create, Delete, Request
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_1_20
 from wavetank.model.controllers.stateful_set.members import new_pod, revision_of
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Uid
+from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.single_reconcile import NOW, requests_of
 

@@ -45,7 +45,7 @@ from wavetank.model.etcd.member_requests import (
 )
 from wavetank.model.etcd.requests import Put
 from wavetank.model.raft.node import NONE
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.etcd.steps import FREE_URL, OWN_URL, Step
 
 PASSWORDS = ("secret", "other")

@@ -30,7 +30,7 @@ from wavetank.model.etcd.observed import reply_sentence
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Reply, Request
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchProgress, WatchRequest
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.model.stored_names import stored_name
 from wavetank.programs.etcd.client import EtcdClient
 from wavetank.programs.etcd.server import RealEtcd

@@ -12,18 +12,18 @@ from wavetank.model.etcd.auth import Auth
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.cluster import EtcdConfig, send, start_etcd
 from wavetank.model.etcd.config import ServerConfig
-from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.lease_actions import PassSecond, RunLessor
 from wavetank.model.etcd.member_requests import Peer
 from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.quiescence import Replicate
+from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.requests import Reply, Request
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, NotEnabled
 from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.raft.group.rules import Crash, Restart, Tick, TimeOut
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 SPARES = 3
 """Number of members that a sequence can add."""

@@ -42,7 +42,7 @@ from wavetank.model.etcd.member_requests import (
 from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Refused, Reply, Request
 from wavetank.model.evolve import evolve
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.programs.etcd.client import EtcdClient
 from wavetank.programs.etcd.server import RealEtcd, run_etcd
 from wavetank.selftest.conformance.etcd.admin_sequences import PASSWORDS

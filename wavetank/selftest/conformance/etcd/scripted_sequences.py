@@ -21,7 +21,7 @@ from wavetank.model.etcd.member_requests import (
 )
 from wavetank.model.etcd.requests import DeleteRange, Put, Range
 from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.etcd.edge_cases import EDGE_CASES
 from wavetank.selftest.conformance.etcd.steps import FREE_URL, Step, TurnTo, Wait
 

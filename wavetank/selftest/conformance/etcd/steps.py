@@ -6,7 +6,7 @@ from attrs import frozen
 
 from wavetank.model.etcd.requests import Request
 from wavetank.model.etcd.watch_stream import WatchRequest
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 
 
 @frozen

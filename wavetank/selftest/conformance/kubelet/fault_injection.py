@@ -12,7 +12,7 @@ from random import Random
 from typing import Any
 
 from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite
-from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Send
+from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile, Send
 from wavetank.model.kubelet.kubelet import HEARTBEAT
 from wavetank.selftest.conformance.kubelet.replay import (
     KubeletReplay,

@@ -12,14 +12,14 @@ from wavetank.core.extensions import invariants_for
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.codec import decode
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import NodeStatus
-from wavetank.model.api.objects import encode_object
+from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import thaw
-from wavetank.model.apiserver.kubelets_part import complete
+from wavetank.model.apiserver.kubelet_fields import complete
 from wavetank.model.assembled.served import served_layer
 from wavetank.model.cluster import containers
 from wavetank.model.cluster.clients import Call, Responded
@@ -27,13 +27,13 @@ from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.process_actions import CatchUp, Restart
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.work import CatchUp, Restart
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Transition
 from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.kubelet.probing import is_before_its_probes
+from wavetank.model.kubelet.probe_manager import is_before_its_probes
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.machine import Sandbox
 from wavetank.selftest.conformance.kubelet import scenarios

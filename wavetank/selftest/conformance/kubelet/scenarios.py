@@ -21,7 +21,7 @@ import yaml
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.coordination import NODE_LEASES
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.kubernetes.record.client import collection_of

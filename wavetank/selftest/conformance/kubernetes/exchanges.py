@@ -16,7 +16,7 @@ from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.models import layer_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.http import HttpRequest, is_watch
 from wavetank.model.apiserver.options import query_of
 from wavetank.model.cluster.clients import Call, Delivered, Responded, WatchOpened

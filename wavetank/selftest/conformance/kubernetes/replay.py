@@ -20,12 +20,11 @@ from attrs import frozen
 
 from wavetank.core.support.cel import cel_rules
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.wire import thaw
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse, is_watch
 from wavetank.model.apiserver.release import V1_20, Release
 from wavetank.model.apiserver.watching import WatchEvent
-from wavetank.selftest.conformance.kubernetes.name_mapping import NameMapping, as_recorded_event
 from wavetank.selftest.conformance.kubernetes.recording import (
     COMPACT,
     FOLLOW,
@@ -41,6 +40,10 @@ from wavetank.selftest.conformance.kubernetes.recording import (
     parse_plugins,
     text_of_body,
     warning_fields,
+)
+from wavetank.selftest.conformance.kubernetes.server_value_mapping import (
+    NameMapping,
+    as_recorded_event,
 )
 from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.selftest.conformance.kubernetes.typed_client import TypedClient

@@ -8,7 +8,7 @@ from attrs import define, field
 
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.api_server import ApiServer, follow
-from wavetank.model.apiserver.atomic import Handled, Running, ask_itself, to_the_end
+from wavetank.model.apiserver.atomic_runner import Handled, Running, ask_itself, to_the_end
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, HttpResponse, serve
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.transaction import Mint

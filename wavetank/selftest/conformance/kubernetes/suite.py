@@ -41,7 +41,7 @@ class ApiServerSuite(Suite[RequestSequence, RequestResult]):
         if not self.http:
             return replay_sequence(case, release)
         try:
-            from wavetank.selftest.conformance.kubernetes.over_http import serve_api_server
+            from wavetank.selftest.conformance.kubernetes.http_replay import serve_api_server
         except ModuleNotFoundError as error:
             if error.name != "h11":
                 raise

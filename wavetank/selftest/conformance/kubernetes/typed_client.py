@@ -13,10 +13,10 @@ from typing import Any
 from attrs import define
 
 from wavetank.model.apiserver import requests
-from wavetank.model.apiserver.atomic import Handled, handle, to_the_end
+from wavetank.model.apiserver.atomic_runner import Handled, handle, to_the_end
+from wavetank.model.apiserver.body_decoding import read_object
 from wavetank.model.apiserver.http import HttpRequest, find_route
 from wavetank.model.apiserver.options import delete_options, query_of
-from wavetank.model.apiserver.reading import read_object
 from wavetank.model.apiserver.rendering import object_data
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.verbs import in_namespace, with_managers

@@ -8,8 +8,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.admission.behaviour import Answers, Slow, Verdict
+from wavetank.model.api.json_mapping import freeze
+from wavetank.model.apiserver.admission.simulated_webhooks import Answers, Slow, Verdict
 from wavetank.model.frozen_map import FrozenMap
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import ConfChangeSingle, Configuration
 from wavetank.model.raft.membership import Refused, Roster, enter_joint, leave_joint, simple
-from wavetank.model.sorts import Index
-from wavetank.selftest.conformance.raft.changes import parse_changes
+from wavetank.model.semantic_types import Index
+from wavetank.selftest.conformance.raft.conf_changes import parse_changes
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_bool
 from wavetank.selftest.conformance.raft.script import Block
 

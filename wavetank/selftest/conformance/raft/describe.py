@@ -8,7 +8,7 @@ from wavetank.model.raft.message import APPEND_THREAD, APPLY_THREAD, Message, Me
 from wavetank.model.raft.node import NONE
 from wavetank.model.raft.ready import HardState, Ready, SoftState
 from wavetank.model.raft.transfer import role_in_words
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.go_text import quote
 
 TARGETS = {APPEND_THREAD: "AppendThread", APPLY_THREAD: "ApplyThread", NONE: "None"}

@@ -16,7 +16,7 @@ from wavetank.model.raft.message import Message, MessageType, is_local_target
 from wavetank.model.raft.node import Role
 from wavetank.model.raft.ready import HardState, has_ready
 from wavetank.model.raft.transfer import role_in_words
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.describe import (
     describe_entries,
     describe_message,

@@ -12,13 +12,13 @@ from typing import TypeVar
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ConfChange, Transition
 from wavetank.model.raft.log import Entry, Explicit, unplaced
+from wavetank.model.raft.logger import LEVELS
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.notes import LEVELS
 from wavetank.model.raft.read import read_index
 from wavetank.model.raft.step import step
 from wavetank.model.raft.timers import tick
-from wavetank.model.sorts import Index, MemberId
-from wavetank.selftest.conformance.raft.changes import parse_changes
+from wavetank.model.semantic_types import Index, MemberId
+from wavetank.selftest.conformance.raft.conf_changes import parse_changes
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_bool, parse_uint
 from wavetank.selftest.conformance.raft.group import Group, NoSuchNode
 from wavetank.selftest.conformance.raft.node_options import read_options

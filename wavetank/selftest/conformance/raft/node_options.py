@@ -14,7 +14,7 @@ from attrs import evolve, frozen
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.node import NodeConfig, ReadOnly
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.raft.go_text import (
     ParseError,
     parse_bool,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from wavetank.model.raft.notes import DEBUG, LEVELS, Note
+from wavetank.model.raft.logger import DEBUG, LEVELS, Note
 
 
 class Output:

@@ -18,7 +18,7 @@ from wavetank.model.raft.quorum import (
     joint_vote_result,
     vote_result,
 )
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_uint
 from wavetank.selftest.conformance.raft.script import Block
 

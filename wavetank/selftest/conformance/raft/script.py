@@ -13,7 +13,7 @@ from pathlib import Path
 from attrs import field, frozen, mutable
 
 from wavetank.core.support.errors import BadInput
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.directive import Argument, parse_directive
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_int
 

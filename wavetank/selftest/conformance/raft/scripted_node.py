@@ -12,9 +12,9 @@ from attrs import define, evolve, field
 from wavetank.model.evolve import evolve as evolve_node
 from wavetank.model.raft.configure import apply_conf_change
 from wavetank.model.raft.log import Entry, Log, Snapshot
+from wavetank.model.raft.logger import Note
 from wavetank.model.raft.message import Message, MessageType, is_local_target
 from wavetank.model.raft.node import Node, NodeConfig, Stable
-from wavetank.model.raft.notes import Note
 from wavetank.model.raft.proposal import propose_entries
 from wavetank.model.raft.ready import (
     HardState,
@@ -26,7 +26,7 @@ from wavetank.model.raft.ready import (
 )
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 
 RESPONSES = (
     MessageType.APP_RESP,

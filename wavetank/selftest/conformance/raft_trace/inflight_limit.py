@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 
 from wavetank.model.raft.message import MessageType
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft_trace.event import Event
 
 DEFAULT_MAX_INFLIGHT = 256

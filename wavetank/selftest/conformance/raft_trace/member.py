@@ -22,7 +22,7 @@ from wavetank.model.raft.ready import HardState, RawNode, Ready, hard_state, tak
 from wavetank.model.raft.roles import become_follower
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.raft_trace.event import Event
 from wavetank.selftest.conformance.raft_trace.tracer import (
     Dialect,

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.raft_trace.event import (
     ACTIONS,
     MESSAGE_TYPES,

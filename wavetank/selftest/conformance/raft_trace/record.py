@@ -24,7 +24,7 @@ from wavetank.model.raft.conf_change import (
 from wavetank.model.raft.log import Log, Snapshot, unplaced
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NodeConfig, Role, Stable
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 from wavetank.selftest.conformance.raft_trace.event import Event
 from wavetank.selftest.conformance.raft_trace.member import (
     Member,

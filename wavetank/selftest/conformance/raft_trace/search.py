@@ -22,17 +22,17 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Log
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import NodeConfig
-from wavetank.model.sorts import Index
+from wavetank.model.semantic_types import Index
 from wavetank.selftest.conformance.raft_trace.event import Event, agrees
-from wavetank.selftest.conformance.raft_trace.inputs import (
+from wavetank.selftest.conformance.raft_trace.member import Member, persist, with_node
+from wavetank.selftest.conformance.raft_trace.network import Network, SentMessage
+from wavetank.selftest.conformance.raft_trace.possible_steps import (
     PossibleStep,
     StepContext,
     first_starts,
     possible_steps,
     restarts,
 )
-from wavetank.selftest.conformance.raft_trace.member import Member, persist, with_node
-from wavetank.selftest.conformance.raft_trace.network import Network, SentMessage
 from wavetank.selftest.conformance.raft_trace.tracer import Dialect
 from wavetank.selftest.conformance.raft_trace.untraced_steps import levels
 

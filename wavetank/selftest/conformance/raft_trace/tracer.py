@@ -24,7 +24,7 @@ from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.raft.progress import Progress, ProgressState, update
 from wavetank.model.raft.transfer import role_in_words
-from wavetank.model.sorts import Index, Term
+from wavetank.model.semantic_types import Index, Term
 from wavetank.selftest.conformance.raft_trace.event import Event, TraceMessage
 
 Events = tuple[Event, ...]

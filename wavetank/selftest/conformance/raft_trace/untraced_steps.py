@@ -15,9 +15,8 @@ from wavetank.model.raft.node import NONE, Role
 from wavetank.model.raft.progress import Progress, ProgressState, become_probe
 from wavetank.model.raft.read import may_serve_reads
 from wavetank.model.raft.transfer import abort_transfer
-from wavetank.model.sorts import Index, MemberId
+from wavetank.model.semantic_types import Index, MemberId
 from wavetank.selftest.conformance.raft_trace.event import Event
-from wavetank.selftest.conformance.raft_trace.inputs import StepContext
 from wavetank.selftest.conformance.raft_trace.member import (
     Member,
     advance,
@@ -25,6 +24,7 @@ from wavetank.selftest.conformance.raft_trace.member import (
     deliver_message,
     with_node,
 )
+from wavetank.selftest.conformance.raft_trace.possible_steps import StepContext
 
 Members = Iterator[Member]
 

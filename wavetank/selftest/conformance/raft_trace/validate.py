@@ -10,14 +10,18 @@ from time import perf_counter
 from attrs import evolve, frozen
 
 from wavetank.model.raft.node import NodeConfig
-from wavetank.model.sorts import MemberId
+from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft_trace import MAX_STATES
 from wavetank.selftest.conformance.raft_trace.event import Event, agrees, differences
 from wavetank.selftest.conformance.raft_trace.inflight_limit import (
     DEFAULT_MAX_INFLIGHT,
     infer_max_inflight,
 )
-from wavetank.selftest.conformance.raft_trace.inputs import first_starts, possible_steps, restarts
+from wavetank.selftest.conformance.raft_trace.possible_steps import (
+    first_starts,
+    possible_steps,
+    restarts,
+)
 from wavetank.selftest.conformance.raft_trace.search import (
     APPEND_EVENTS,
     Candidate,

@@ -11,7 +11,7 @@ from threading import Condition
 from typing import Any
 from urllib.parse import unquote
 
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.kubernetes.record.real_server import KIND_BY_PLURAL
 from wavetank.selftest.conformance.scenes.metrics import GROUPS, metric_items
 from wavetank.selftest.conformance.scenes.store import SceneStore, merge_patch

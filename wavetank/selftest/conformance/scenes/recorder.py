@@ -32,8 +32,8 @@ from wavetank.selftest.conformance.scenes.effects import (
     with_scores,
 )
 from wavetank.selftest.conformance.scenes.fake_api_server import FakeApiServer
-from wavetank.selftest.conformance.scenes.roles import QUEUES_ROLE, ROLES
 from wavetank.selftest.conformance.scenes.store import SceneStore
+from wavetank.selftest.conformance.scenes.tested_components import QUEUES_ROLE, ROLES
 
 QUIET_SECONDS, STARTUP_QUIET_SECONDS, TIMEOUT_SECONDS = 0.4, 2.0, 90
 """Seconds of silence required after a move and after the start, and the timeout for both."""

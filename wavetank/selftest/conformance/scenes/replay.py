@@ -10,13 +10,13 @@ from typing import Any
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.scheduler_config import parse_scheduler_config
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver import requests
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.index import Cache
-from wavetank.model.client.life import due, notice
+from wavetank.model.client.lifecycle import due, notice
 from wavetank.model.client.process import Around, Process, hear, reconcile, why_not_reconcile
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
@@ -36,8 +36,8 @@ from wavetank.selftest.conformance.scenes.effects import (
     sort_effects,
     with_scores,
 )
-from wavetank.selftest.conformance.scenes.roles import ROLES
 from wavetank.selftest.conformance.scenes.store import SceneStore, merge_patch
+from wavetank.selftest.conformance.scenes.tested_components import ROLES
 
 START_TIME = 1_800_000_000
 MAX_STEPS = 500

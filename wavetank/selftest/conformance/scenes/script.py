@@ -31,10 +31,10 @@ from typing import Any
 import yaml
 
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.json_lines import read_json_lines
-from wavetank.selftest.conformance.scenes.roles import ROLES
 from wavetank.selftest.conformance.scenes.store import merge_patch
+from wavetank.selftest.conformance.scenes.tested_components import ROLES
 
 
 @cache

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.times import format_time
 from wavetank.selftest.conformance.scenes.effects import READ, changed_fields
 

@@ -19,7 +19,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
 from wavetank.model.scheduler.preemption import Preemption, best
 from wavetank.model.scheduler.profile import RELEASE_1_20
-from wavetank.model.scheduler.refusal import Refusal
+from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, take_snapshot
 from wavetank.selftest.conformance.controllers.decision import DecisionKind, DecisionResult
 from wavetank.selftest.conformance.controllers.objects import decode_recorded

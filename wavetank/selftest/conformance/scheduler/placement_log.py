@@ -12,11 +12,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.manifests.scheduler_config import parse_scheduler_config
-from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.api.object_codec import as_stored, decode_object
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.decision import decide
+from wavetank.model.scheduler.node_selection import decide
 from wavetank.model.scheduler.profile import profile_of
-from wavetank.model.scheduler.refusal import explain
+from wavetank.model.scheduler.rejection import explain
 from wavetank.model.scheduler.snapshot import (
     snapshot_of_objects,
     with_assumed,

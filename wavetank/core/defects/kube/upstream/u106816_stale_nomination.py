@@ -16,7 +16,7 @@ DEFECT = Defect(
     faults="a higher-priority pod takes part of the nominated node",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.preempting",
+            "wavetank.model.scheduler.preemption_executor",
             "make_room",
             'yield Remember(nominate(memory, key, pod, ""))',
             "if snapshot.nodes and not any(map(preemption._may_help, "

@@ -16,19 +16,19 @@ DEFECT = Defect(
     faults="a readiness probe fails during the grace period",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "stop",
             "yield from note_verdicts(pod, (yield Inspect()).pods[uid], now)",
             "(yield Inspect()).pods[uid]",
         ),
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "stop",
             "is_probed or not (sandbox.is_known and is_deleting(pod))",
             "not is_deleting(pod)",
         ),
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "stop",
             "min((deadline - now, *until_probes_turn(pod, sandbox, now)))",
             "deadline - now",

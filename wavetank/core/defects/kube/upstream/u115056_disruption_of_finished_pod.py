@@ -16,13 +16,13 @@ DEFECT = Defect(
     faults="the node of a finished pod is deleted",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.pod_garbage",
+            "wavetank.model.controllers.pod_gc",
             "remove",
             "if not is_terminal(pod):",
             "if not is_terminal(pod) or status != pod.status:",
         ),
         SourceEdit(
-            "wavetank.model.controllers.pod_garbage",
+            "wavetank.model.controllers.pod_gc",
             "remove",
             'phase="Failed"',
             'phase=status.phase if is_terminal(pod) else "Failed"',

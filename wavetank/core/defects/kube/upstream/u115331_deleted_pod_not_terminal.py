@@ -16,7 +16,7 @@ DEFECT = Defect(
     faults="deletion of a pending pod that has a finalizer",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "terminate",
             "if needs_status:\n",
             'if needs_status and pod.spec.restart_policy == "Never" and '

@@ -16,7 +16,7 @@ DEFECT = Defect(
     faults="an update with maxSurge after a node got a NoSchedule taint",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "to_update",
             "wanted, unwanted, is_up",
             "[*wanted, *sorted(unwanted)], set(), is_up",

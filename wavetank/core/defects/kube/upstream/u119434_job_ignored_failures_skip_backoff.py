@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a failing pod that matches an Ignore rule",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.job.tally",
+            "wavetank.model.controllers.job.pod_counts",
             "tally",
             "        failures,\n",
             "        tuple(pod for pod in failures if counts(job, pod)),\n",

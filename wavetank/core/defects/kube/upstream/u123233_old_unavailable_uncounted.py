@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="an update while an old pod is unavailable",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "_one_by_one",
             "- unavailable - len(",
             "- unavailable - 0 * len(",

@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="deletion of a pod with required anti-affinity",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.hints",
+            "wavetank.model.scheduler.queueing_hints",
             "neighbours_change",
             "(pod, other), (other, pod)",
             "((pod, other),)",

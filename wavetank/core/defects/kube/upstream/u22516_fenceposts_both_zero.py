@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a rollout with maxSurge=0 and a small maxUnavailable percentage",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.scaling",
+            "wavetank.model.controllers.deployment_scaling",
             "resolve_fenceposts",
             "(surge, 1) if surge == 0 and unavailable == 0 else (surge, unavailable)",
             "surge, unavailable",

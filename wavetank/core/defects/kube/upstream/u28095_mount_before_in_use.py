@@ -16,19 +16,19 @@ DEFECT = Defect(
     faults="a pod is deleted between its mount and the next node status update",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.mounting",
+            "wavetank.model.kubelet.volume_manager",
             "mount",
             "response.ok and not set(volumes) <= set(in_use_on(response.obj))",
             "False",
         ),
         SourceEdit(
-            "wavetank.model.kubelet.mounting",
+            "wavetank.model.kubelet.volume_manager",
             "mount",
             "yield Note(evolve(sandbox, volumes=tuple(volumes)))",
             "pass",
         ),
         SourceEdit(
-            "wavetank.model.kubelet.mounting",
+            "wavetank.model.kubelet.volume_manager",
             "mount",
             "not in attached_to(response.obj)]",
             "not in attached_to(response.obj)]\n"

@@ -12,7 +12,9 @@ DEFECT = Defect(
     breaks=("quota_status_matches_cache",),
     faults="a NodePort Service with several ports under a services.nodeports quota",
     edits=(
-        SourceEdit("wavetank.model.apiserver.admission.usage", "_ports", "len(spec.ports)", "1"),
+        SourceEdit(
+            "wavetank.model.apiserver.admission.quota_usage", "_ports", "len(spec.ports)", "1"
+        ),
     ),
     is_benchmark=True,
 )

@@ -22,7 +22,7 @@ DEFECT = Defect(
             "status.disrupted_pods",
         ),
         SourceEdit(
-            "wavetank.model.controllers.budget",
+            "wavetank.model.controllers.pdb_status",
             "budget_status",
             " and not pod.terminating and pod.name not in disrupted",
             "",

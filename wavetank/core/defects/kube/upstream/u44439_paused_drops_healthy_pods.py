@@ -16,7 +16,7 @@ DEFECT = Defect(
     faults="a Deployment is paused while its full-size new ReplicaSet is unavailable",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.scaling",
+            "wavetank.model.controllers.deployment_scaling",
             "is_saturated",
             "new.desired == new.available ==",
             "new.desired ==",

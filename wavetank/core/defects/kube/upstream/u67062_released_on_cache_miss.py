@@ -16,7 +16,7 @@ DEFECT = Defect(
     faults="the binder's claim informer lags behind its volume informer",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.binding",
+            "wavetank.model.controllers.persistent_volume",
             "_release",
             "response: Response = yield Get(PersistentVolumeClaim.kind, key)",
             "response: Response = Response(404)",

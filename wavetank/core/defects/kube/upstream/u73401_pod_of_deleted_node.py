@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a node is removed before its daemon pod is scheduled",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
+            "wavetank.model.controllers.daemon_set.planning",
             "to_place",
             "if name not in known",
             "if False",

@@ -27,7 +27,7 @@ DEFECT = Defect(
             "wavetank.model.controllers.replica_set",
             "reconcile",
             "    return (yield from _sync(",
-            "    from wavetank.model.client.asks import Remember\n"
+            "    from wavetank.model.client.effects import Remember\n"
             "    if view.get(ReplicaSet, key) is None:\n"
             "        yield Remember((yield Recall()).discard(key))\n"
             "    return (yield from _sync(",

@@ -16,7 +16,7 @@ DEFECT = Defect(
     faults="an EndpointSlice is deleted or edited by another client",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
+            "wavetank.model.controllers.endpoint_slices",
             "_keys",
             "return tuple(dict.fromkeys(filter(None, keys)))",
             "return ()",

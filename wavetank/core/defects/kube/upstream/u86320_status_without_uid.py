@@ -13,19 +13,19 @@ DEFECT = Defect(
     faults="a pod is recreated while the kubelet's status write is in flight",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.reporting",
+            "wavetank.model.kubelet.status_manager",
             "report",
             "yield UpdateStatus(told(new))",
             'yield UpdateStatus(evolve(new, metadata=evolve(new.metadata, uid="")))',
         ),
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "terminate",
             "UpdateStatus(evolve(pod, status=status))",
             'UpdateStatus(evolve(pod, metadata=evolve(pod.metadata, uid=""), status=status))',
         ),
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
+            "wavetank.model.kubelet.termination",
             "wind_down",
             "told(evolve(pod, status=",
             'told(evolve(pod, metadata=evolve(pod.metadata, uid=""), status=',

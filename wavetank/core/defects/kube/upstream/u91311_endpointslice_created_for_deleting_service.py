@@ -16,7 +16,7 @@ DEFECT = Defect(
     faults="foreground deletion of a Service",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
+            "wavetank.model.controllers.endpoint_slices",
             "reconcile",
             "() if is_deleting(service) else plan.creates",
             "plan.creates",

@@ -16,13 +16,13 @@ DEFECT = Defect(
     faults="a Service is deleted and recreated before garbage collection",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
+            "wavetank.model.controllers.endpoint_slices",
             "is_owned",
             "owner is not None and owner.uid == service.metadata.uid",
             "True",
         ),
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
+            "wavetank.model.controllers.endpoint_slices",
             "_keys",
             "if event.kind == EndpointSlice.kind:",
             (

@@ -8,7 +8,7 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.json_patch import copied
 from wavetank.model.apiserver.patch import (
     APPLY_PATCH,

@@ -27,9 +27,9 @@ from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.core.support.processes import Process, free_ports, run_program
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.admission.config import PLUGINS
-from wavetank.model.apiserver.ranges import NETWORKS
+from wavetank.model.apiserver.range_allocator import NETWORKS
 from wavetank.programs.etcd import server as etcd
 from wavetank.selftest.conformance.kubernetes.recording import parse_plugins
 

@@ -16,15 +16,15 @@ from typing import Any
 from urllib.parse import urlencode
 
 from wavetank.model.apiserver.patch import MERGE_PATCH
-from wavetank.selftest.conformance.kubernetes.name_mapping import (
+from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
+from wavetank.selftest.conformance.kubernetes.recording import OTHERS, text_of_body, warning_fields
+from wavetank.selftest.conformance.kubernetes.server_value_mapping import (
     TIME,
     TIME_PLACEHOLDER,
     as_recorded_event,
     is_numeric_version,
     relative_deletion_time,
 )
-from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
-from wavetank.selftest.conformance.kubernetes.recording import OTHERS, text_of_body, warning_fields
 
 JSON = "application/json"
 _UID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}")

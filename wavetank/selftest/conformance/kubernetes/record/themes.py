@@ -16,7 +16,7 @@ from typing import Any
 from uuid import uuid4
 
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
-from wavetank.model.api.rows import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.selftest.conformance.kubernetes.record.client import (
     RandomClient,

@@ -12,8 +12,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-from wavetank.model.api.wire import freeze, thaw
-from wavetank.model.apiserver.admission.behaviour import Unanswered
+from wavetank.model.api.json_mapping import freeze, thaw
+from wavetank.model.apiserver.admission.simulated_webhooks import Unanswered
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     RealApiServer,
     serve_in_thread,

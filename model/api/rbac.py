@@ -1,0 +1,193 @@
+"""RBAC types: Role, ClusterRole and their bindings, with defaulting and validation.
+
+Models rbac/v1 and ``pkg/apis/rbac/validation``, and the users that bindings refer to. The
+authorizer is in ``model/apiserver/rbac.py``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, ClassVar, TypeAlias
+
+from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.codec import filled
+from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.name_formats import not_a_subdomain
+from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.evolve import evolve
+from wavetank.model.values import frozen
+
+Causes = Iterator[Cause]
+
+GROUP = "rbac.authorization.k8s.io"
+
+MASTERS = "system:masters"
+AUTHENTICATED, UNAUTHENTICATED = "system:authenticated", "system:unauthenticated"
+ANONYMOUS = "system:anonymous"
+
+
+@frozen
+class User:
+    """An authenticated user: its ``name`` and all its ``groups``, including the implied ones."""
+
+    name: str
+    groups: tuple[str, ...] = ()
+
+
+ADMINISTRATOR = User("wavetank", (MASTERS,))
+"""The user of a request that names none."""
+
+
+def account_user_name(namespace: str, name: str) -> str:
+    """Return the user name of a ServiceAccount."""
+    return f"system:serviceaccount:{namespace}:{name}"
+
+
+def account_of(user_name: str) -> tuple[str, str] | None:
+    """Return (namespace, name) if the user name is a ServiceAccount's, otherwise None."""
+    match user_name.split(":"):
+        case ["system", "serviceaccount", namespace, name] if namespace and name:
+            return namespace, name
+    return None
+
+
+def service_account_user(namespace: str, name: str) -> User:
+    """Return the user that a ServiceAccount's token authenticates as."""
+    groups = ("system:serviceaccounts", f"system:serviceaccounts:{namespace}", AUTHENTICATED)
+    return User(account_user_name(namespace, name), groups)
+
+
+@frozen
+class Role:
+    """A Role: permissions in one namespace. Has ``metadata``; the rules are in ``rest``."""
+
+    kind: ClassVar[str] = "Role"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+RbacRole: TypeAlias = Role
+"""The RBAC kind ``Role``. In ``wavetank``, the name ``Role`` is that of a Raft node's role."""
+
+
+@frozen
+class ClusterRole:
+    """A ClusterRole: cluster-wide permissions. Has ``metadata``; the rules are in ``rest``."""
+
+    kind: ClassVar[str] = "ClusterRole"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+@frozen
+class RoleBinding:
+    """A RoleBinding, which grants a role in one namespace.
+
+    Has ``metadata``; roleRef and subjects are in ``rest``.
+    """
+
+    kind: ClassVar[str] = "RoleBinding"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+@frozen
+class ClusterRoleBinding:
+    """A ClusterRoleBinding, which grants a role cluster-wide.
+
+    Has ``metadata``; roleRef and subjects are in ``rest``.
+    """
+
+    kind: ClassVar[str] = "ClusterRoleBinding"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+AnyRole: TypeAlias = Role | ClusterRole
+Binding: TypeAlias = RoleBinding | ClusterRoleBinding
+
+
+def bound(obj: Any) -> Any:
+    """Default the apiGroup of a binding's roleRef and User and Group subjects to the RBAC group."""
+    rest = obj.rest
+    role = within(rest, "roleRef")
+    if not role.get("apiGroup"):
+        rest = rest.set("roleRef", role.set("apiGroup", GROUP))
+    subjects = tuple(each for _, each in items_of(rest, "subjects"))
+    defaulted = tuple(
+        each.set("apiGroup", GROUP)
+        if each.get("kind") in ("User", "Group") and not each.get("apiGroup")
+        else each
+        for each in subjects
+    )
+    if defaulted != subjects:
+        rest = rest.set("subjects", defaulted)
+    return filled(obj if rest is obj.rest else evolve(obj, rest=rest))
+
+
+def role(obj: AnyRole) -> Causes:
+    """Validate a Role or a ClusterRole."""
+    for number, rule in items_of(obj.rest, "rules"):
+        at = f"rules[{number}]"
+        if not rule.get("verbs"):
+            yield Cause(f"{at}.verbs", REQUIRED, "verbs must contain at least one value")
+        if rule.get("nonResourceURLs"):
+            if isinstance(obj, Role):
+                what = "namespaced rules cannot apply to non-resource URLs"
+                yield Cause(f"{at}.nonResourceURLs", INVALID, what)
+            if any(rule.get(key) for key in ("apiGroups", "resources", "resourceNames")):
+                what = "rules cannot apply to both regular resources and non-resource URLs"
+                yield Cause(f"{at}.nonResourceURLs", INVALID, what)
+            continue
+        for key, name in (("apiGroups", "api group"), ("resources", "resource")):
+            if not rule.get(key):
+                what = f"resource rules must supply at least one {name}"
+                yield Cause(f"{at}.{key}", REQUIRED, what)
+
+
+def binding(obj: Binding) -> Causes:
+    """Validate a RoleBinding or a ClusterRoleBinding."""
+    role_ref, name = within(obj.rest, "roleRef"), text_of(within(obj.rest, "roleRef"), "name")
+    if text_of(role_ref, "apiGroup") != GROUP:
+        yield Cause("roleRef.apiGroup", NOT_SUPPORTED, f"expected {GROUP}")
+    kinds = ("ClusterRole",) if isinstance(obj, ClusterRoleBinding) else ("Role", "ClusterRole")
+    if text_of(role_ref, "kind") not in kinds:
+        yield Cause("roleRef.kind", NOT_SUPPORTED, f"expected {' or '.join(kinds)}")
+    if not name:
+        yield Cause("roleRef.name", REQUIRED, "the field is missing")
+    elif name in (".", "..") or "/" in name or "%" in name:
+        yield Cause("roleRef.name", INVALID, "must not be '.' or '..', nor contain '/' or '%'")
+    for number, subject in items_of(obj.rest, "subjects"):
+        yield from _subject(subject, isinstance(obj, RoleBinding), f"subjects[{number}]")
+
+
+def _subject(subject: Rest, in_namespace: bool, path: str) -> Causes:
+    """Validate one subject of a binding."""
+    kind, name, group = (text_of(subject, key) for key in ("kind", "name", "apiGroup"))
+    if not name:
+        yield Cause(f"{path}.name", REQUIRED, "the field is missing")
+    if kind == "ServiceAccount":
+        if name and (why := not_a_subdomain(name)) is not None:
+            yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
+        if group:
+            yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, "expected none")
+        if not in_namespace and not text_of(subject, "namespace"):
+            yield Cause(f"{path}.namespace", REQUIRED, "the field is missing")
+    elif kind in ("User", "Group"):
+        if not name:
+            yield Cause(f"{path}.name", INVALID, f"{kind.lower()} name cannot be empty")
+        if group != GROUP:
+            yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, f"expected {GROUP}")
+    else:
+        yield Cause(f"{path}.kind", NOT_SUPPORTED, "expected ServiceAccount, User or Group")
+
+
+def binding_change(old: Binding, new: Binding) -> Causes:
+    """Validate an update of a binding: roleRef is immutable."""
+    if old.rest.get("roleRef") != new.rest.get("roleRef"):
+        yield Cause("roleRef", INVALID, "cannot change roleRef")

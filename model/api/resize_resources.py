@@ -1,0 +1,144 @@
+"""The resources of a pod during an in-place resize: desired, allocated and actual.
+
+Models ``determineEffectiveRequests`` and ``determineEffectiveLimits``
+(component-helpers/resource/helpers.go). A status that lists no resources means that they equal the
+spec; the model's kubelet lists them only for a pod that has been resized.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import TypeAlias
+
+from wavetank.model.api.container_status import ContainerStatus
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.meta import condition
+from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
+from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
+from wavetank.model.api.untyped_fields import within
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+RESIZE_PENDING = "PodResizePending"
+"""The condition of a pod whose new size is not allocated. Its reason is one of the next two."""
+
+DEFERRED, INFEASIBLE = "Deferred", "Infeasible"
+
+ACTUAL, ALLOCATED = "resources", "allocatedResources"
+"""The fields of a pod's or a container's status that list its resources."""
+
+Sizes: TypeAlias = tuple[ResourceRequirements | None, ...]
+"""The pod-level resources, then those of each init container and each container."""
+
+
+def sizes_of(spec: PodSpec) -> Sizes:
+    """Return the resources that the spec asks for."""
+    return (spec.resources, *[each.resources for each in spec.init_containers + spec.containers])
+
+
+def counted_spec(pod: Pod) -> PodSpec:
+    """Return the spec with the resources that the scheduler and quotas count for the pod.
+
+    Each is the largest of the desired, allocated and actual amount. The desired amount of an
+    infeasible resize is left out, because it will never be allocated.
+    """
+    if not _lists_resources(pod.status):
+        return pod.spec
+    pending = condition(pod.status.conditions, RESIZE_PENDING)
+    if pending is not None and pending.reason == INFEASIBLE:
+        return allocated_spec(pod)
+    return _combined(pod, with_desired=True)
+
+
+def allocated_spec(pod: Pod) -> PodSpec:
+    """Return the spec with the resources that the pod holds on its node, by its status."""
+    if not _lists_resources(pod.status):
+        return pod.spec
+    return _combined(pod, with_desired=False)
+
+
+def at_counted_size(pod: Pod) -> Pod:
+    """Return the pod with its :func:`counted_spec`, for code that reads only specs."""
+    spec = counted_spec(pod)
+    return pod if spec is pod.spec else evolve(pod, spec=spec)
+
+
+def with_sizes(status: PodStatus, spec: PodSpec, sizes: Sizes) -> PodStatus:
+    """Return the status with ``sizes`` as the allocated and actual resources of ``spec``'s pod."""
+    whole, *others = sizes
+    if whole is None and spec.resources is not None:  # a resize adds pod-level resources
+        whole = ResourceRequirements()
+    names = (each.name for each in spec.init_containers + spec.containers)
+    by_name = dict(zip(names, others, strict=True))
+
+    def listed(statuses: tuple[ContainerStatus, ...]) -> tuple[ContainerStatus, ...]:
+        return tuple(evolve(s, rest=_with_size(s.rest, by_name.get(s.name))) for s in statuses)
+
+    return evolve(
+        status,
+        container_statuses=listed(status.container_statuses),
+        init_container_statuses=listed(status.init_container_statuses),
+        rest=_with_size(status.rest, whole),
+    )
+
+
+def _lists_resources(status: PodStatus) -> bool:
+    # The kubelet lists the resources of all containers or of none.
+    statuses = status.container_statuses
+    return bool(statuses) and (ACTUAL in statuses[0].rest or ALLOCATED in statuses[0].rest)
+
+
+def _combined(pod: Pod, *, with_desired: bool) -> PodSpec:
+    """Return the spec with the largest of the amounts in the status, and perhaps the desired one.
+
+    The desired amounts always count for a part whose status has no ``resources``.
+    """
+    spec, status = pod.spec, pod.status
+    listed = {s.name: s.rest for s in status.init_container_statuses + status.container_statuses}
+
+    def size(desired: ResourceRequirements, rest: Rest) -> ResourceRequirements:
+        actual = within(rest, ACTUAL)
+        held = _largest(_parsed(within(actual, "requests")), _parsed(within(rest, ALLOCATED)))
+        least = desired if with_desired or ACTUAL not in rest else ResourceRequirements()
+        requests = FrozenMap(_largest(least.requests, held))
+        limits = FrozenMap(_largest(least.limits, _parsed(within(actual, "limits"))))
+        return evolve(desired, requests=requests, limits=limits)
+
+    def each_of(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+        return tuple(
+            evolve(c, resources=size(c.resources, listed[c.name])) if c.name in listed else c
+            for c in containers
+        )
+
+    found = evolve(
+        spec,
+        containers=each_of(spec.containers),
+        init_containers=each_of(spec.init_containers),
+        resources=spec.resources and size(spec.resources, status.rest),
+    )
+    return spec if found == spec else found
+
+
+def _largest(one: Mapping[str, int], other: Mapping[str, int]) -> dict[str, int]:
+    return {name: max(one.get(name, 0), other.get(name, 0)) for name in {**one, **other}}
+
+
+def _parsed(quantities: Rest) -> dict[str, int]:
+    amounts = {}
+    for name, text in quantities.items():
+        with suppress(NotAQuantity):
+            amounts[name] = parse_amount(name, str(text))
+    return amounts
+
+
+def _with_size(rest: Rest, size: ResourceRequirements | None) -> Rest:
+    if size is None:
+        return rest
+    fields = {
+        field: FrozenMap({name: canonical(format_amount(name, n)) for name, n in amounts.items()})
+        for field, amounts in (("requests", size.requests), ("limits", size.limits))
+        if amounts
+    }
+    rest = rest.set(ACTUAL, FrozenMap(fields))
+    return rest.set(ALLOCATED, fields["requests"]) if size.requests else rest

@@ -1,0 +1,158 @@
+"""Static checks of a schema's CEL rules, made when a CustomResourceDefinition is written.
+
+Models part of ``schema/cel/compilation.go`` of apiextensions-apiserver: unbalanced brackets,
+undeclared variables and undefined fields are errors. It follows field selections from ``self``,
+``oldSelf`` and the variables of macros, and rejects only what is certainly wrong. Not modelled: the
+types of operands and results, and cost estimates.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.model.api.causes import INVALID, REQUIRED, Cause
+from wavetank.model.api.codec import same_json
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.structural.cel_validation import spellings
+from wavetank.model.api.structural.schema import (
+    EMBEDDED,
+    HEAD,
+    NOTHING_SAID,
+    RULES,
+    Node,
+    of_field,
+    of_items,
+)
+
+_TOKEN = re.compile(
+    r"""//[^\n]*|[bB]?[rR](?:\"{3}.*?\"{3}|'{3}.*?'{3}|"[^"]*"|'[^']*')"""
+    r"""|[bB]?(?:\"{3}.*?\"{3}|'{3}.*?'{3}|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')"""
+    r"|`[^`]*`|\d[\w.]*|\w+|\.\?|\S",
+    re.DOTALL,
+)
+_CLOSING = {"(": ")", "[": "]", "{": "}"}
+_OVER_ITEMS = ("all", "exists", "exists_one", "existsOne", "map", "filter")
+_PREDECLARED = """bool bytes double dyn false format google in int ip list lists map math net null
+null_type optional optional_type sets string strings true type uint base64 cel regex kubernetes"""
+_OPERATORS = "&|=<>!+-*/%?:."
+
+
+class _CompileError(ValueError):
+    """An error in a rule."""
+
+
+def rule_errors(definition: CustomResourceDefinition) -> Iterator[Cause]:
+    """Yield a cause for each rule of a structurally valid definition that does not compile."""
+    schemas = [thaw(version.rest.get("schema")) or {} for version in definition.spec.versions]
+    is_shared = all(same_json(each, schemas[0]) for each in schemas)
+    for number, each in enumerate(schemas[:1] if is_shared else schemas):
+        at = "spec.validation" if is_shared else f"spec.versions[{number}].schema"
+        root = each.get("openAPIV3Schema") or {}
+        yield from _in_schema({**root, EMBEDDED: True}, f"{at}.openAPIV3Schema")
+
+
+def _in_schema(node: Any, path: str) -> Iterator[Cause]:
+    if not isinstance(node, Mapping):
+        return
+    for number, entry in enumerate(node.get(RULES) or ()):
+        at = f"{path}.{RULES}[{number}]"
+        if not str(entry.get("rule") or "").strip():
+            yield Cause(f"{at}.rule", REQUIRED, "rule is not specified")
+        for field in ("rule", "messageExpression"):
+            if error := compile_error(str(entry.get(field) or ""), node):
+                yield Cause(f"{at}.{field}", INVALID, f"compilation failed: ERROR: {error}")
+    for name, inside in (node.get("properties") or {}).items():
+        yield from _in_schema(inside, f"{path}.properties[{name}]")
+    for key in ("items", "additionalProperties"):
+        yield from _in_schema(node.get(key), f"{path}.{key}")
+
+
+def compile_error(rule: str, node: Node) -> str:
+    """Return the first error of a rule about a value with this schema, or ""."""
+    tokens = [each for each in _TOKEN.findall(rule) if not each.startswith("//")]
+    try:
+        if tokens and (tokens[-1] in _OPERATORS or {"'", '"'}.intersection(tokens)):
+            raise _CompileError("Syntax error: unexpected end of input")
+        _check(_nested(tokens), {"self": node, "oldSelf": node})
+    except _CompileError as error:
+        return str(error)
+    except RecursionError:
+        return "expression recursion limit exceeded"
+    return ""
+
+
+def _nested(tokens: list[str]) -> list[Any]:
+    """Return the tokens with each bracketed part as a list that starts with its bracket."""
+    stack: list[list[Any]] = [[""]]
+    for token in tokens:
+        if token in _CLOSING:
+            stack[-1].append([token])
+            stack.append(stack[-1][-1])
+        elif token not in _CLOSING.values():
+            stack[-1].append(token)
+        elif _CLOSING.get(stack.pop()[0]) != token:
+            raise _CompileError(f"Syntax error: extraneous input '{token}'")
+    if len(stack) > 1:
+        raise _CompileError(f"Syntax error: missing '{_CLOSING[stack[-1][0]]}'")
+    return stack[0]
+
+
+def _check(group: list[Any], scope: Mapping[str, Node]) -> None:
+    """Check one bracketed part. ``current`` is the schema of the value so far, if it is known."""
+    current, items = NOTHING_SAID, enumerate(group[1:], 1)
+    for at, token in items:
+        following: Any = group[at + 1] if at + 1 < len(group) else ""
+        is_call = isinstance(following, list) and following[0] == "("
+        if isinstance(token, list):
+            _check(token, scope)
+            current = _element(current) if token[0] == "[" else NOTHING_SAID
+        elif token in (".", ".?"):
+            continue
+        elif not token.isidentifier():
+            current = NOTHING_SAID
+        elif is_call:
+            next(items)
+            _check(following, {**scope, **_declared(token, following, current)})
+            current = current if token == "filter" else NOTHING_SAID
+        elif group[at - 1] in (".", ".?"):
+            current = _field(current, token)
+        elif token in scope or token in _PREDECLARED.split() or group[0] == "{":
+            current = scope.get(token, NOTHING_SAID)
+        else:
+            raise _CompileError(f"undeclared reference to '{token}'")
+
+
+def _declared(function: str, arguments: list[Any], target: Node) -> dict[str, Node]:
+    """Return the variables that a call declares if it is a macro, with their schemas."""
+    names = []
+    for name, comma in zip(arguments[1:5:2], arguments[2:5:2], strict=False):
+        if comma != "," or not isinstance(name, str) or not name.isidentifier():
+            break
+        names.append(name)
+    if function in _OVER_ITEMS and len(names) == 1:
+        return {names[0]: of_items(target)}
+    is_macro = function in (*_OVER_ITEMS, "bind", "sortBy") or function.startswith(
+        ("transform", "opt")
+    )
+    return dict.fromkeys(names if is_macro else (), NOTHING_SAID)
+
+
+def _element(node: Node) -> Node:
+    """Return the schema of a list's items or of a map's values."""
+    return of_items(node) or of_field(node, "") or NOTHING_SAID
+
+
+def _field(node: Node, name: str) -> Node:
+    """Return the schema of a selected field. Raises ``_CompileError`` if there is none."""
+    if node.get(EMBEDDED) and name in HEAD:
+        return NOTHING_SAID
+    if not node.get("properties"):
+        return _element(node) if node.get("type") == "object" else NOTHING_SAID
+    for field, inside in node["properties"].items():
+        if name in spellings(field):
+            found: Node = inside
+            return found
+    raise _CompileError(f"undefined field '{name}'")

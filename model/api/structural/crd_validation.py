@@ -1,0 +1,214 @@
+"""Validation of a CustomResourceDefinition's schemas.
+
+Models ``schema/validation.go`` and ``apis/apiextensions/validation`` of apiextensions-apiserver. A
+schema must be *structural*: it gives a type for every value, and ``allOf``, ``anyOf``, ``oneOf``
+and ``not`` contain only value validations. If all versions have the same schema, its errors are
+reported once under ``spec.validation``, as the real API server does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
+from wavetank.model.api.codec import same_json
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.label_validation import among
+from wavetank.model.api.structural.name_validation import names_are_good
+from wavetank.model.api.structural.patterns import syntax_problem
+from wavetank.model.api.structural.prune_and_default import completed_as, pruned_as
+from wavetank.model.api.structural.re2_syntax import InvalidPattern
+from wavetank.model.api.structural.schema import INT_OR_STRING, PRESERVES, Node
+from wavetank.model.api.structural.value_validation import check
+
+Causes = Iterator[Cause]
+
+DEPTH_LIMIT = 100
+"""The maximum nesting depth of a schema. The real API server is limited only by its memory."""
+
+
+def definition(obj: CustomResourceDefinition) -> Causes:
+    """Validate a CustomResourceDefinition."""
+    yield from names_are_good(obj)
+    if "validation" not in obj.spec.rest and obj.rest.get("apiVersion") != _OLD:
+        yield from schemas(obj)
+
+
+_OLD = "apiextensions.k8s.io/v1beta1"
+"""The API version in which schemas are optional and need not be structural."""
+
+
+def schemas(definition: CustomResourceDefinition) -> Causes:
+    """Validate the schemas of a definition."""
+    spec = definition.spec
+    if spec.rest.get("preserveUnknownFields") is True:
+        what = "must be false in order to use defaults in the schema"
+        yield Cause("spec.preserveUnknownFields", INVALID, what)
+    found = [thaw(version.rest.get("schema")) or {} for version in spec.versions]
+    for number, each in enumerate(found):
+        at = f"spec.versions[{number}].schema.openAPIV3Schema"
+        root = each.get("openAPIV3Schema")
+        if root is None:
+            yield Cause(at, REQUIRED, "schemas are required")
+        elif all(same_json(each, other) for other in found):
+            if not number:
+                yield from _root(root, "spec.validation.openAPIV3Schema")
+        else:
+            yield from _root(root, at)
+
+
+_UNSUPPORTED = ("$ref", "$schema", "definitions", "dependencies", "id", "patternProperties")
+_TYPES = ("array", "boolean", "integer", "number", "object", "string")
+
+
+def _root(node: Node, path: str) -> Causes:
+    if node.get("type") not in (None, "object"):
+        yield Cause(f"{path}.type", INVALID, "must be object at the root")
+    if node.get("nullable"):
+        yield Cause(f"{path}.nullable", FORBIDDEN, "cannot be true at the root")
+    yield from _node(node, path, 0)
+
+
+def _node(node: Any, path: str, depth: int) -> Causes:
+    """Validate one schema node, recursively."""
+    if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
+        yield Cause(path, INVALID, f"expected a schema nested at most {DEPTH_LIMIT} levels deep")
+        return
+    if not isinstance(node.get("type") or "", str):
+        yield Cause(f"{path}.type", INVALID, "must be a string")
+        return
+    is_untyped = node.get(PRESERVES) or node.get(INT_OR_STRING)
+    if not node.get("type") and not is_untyped:
+        where = "at the root" if not depth else "for specified object fields"
+        yield Cause(f"{path}.type", REQUIRED, f"must not be empty {where}")
+    for key in filter(node.get, _UNSUPPORTED):
+        yield Cause(f"{path}.{key}", FORBIDDEN, "is not supported")
+    if node.get("additionalItems") is not None:
+        yield Cause(f"{path}.additionalItems", FORBIDDEN, "is not supported")
+    map_type = node.get("x-kubernetes-map-type")
+    yield from among(map_type, ("atomic", "granular"), f"{path}.x-kubernetes-map-type")
+    if map_type is not None and node.get("type") != "object":
+        yield Cause(f"{path}.type", INVALID, "must be object if x-kubernetes-map-type is set")
+    yield from among(node.get("type") or None, _TYPES, f"{path}.type")
+    if node.get(PRESERVES) is False:
+        yield Cause(f"{path}.{PRESERVES}", INVALID, "must be true or unset")
+    if node.get("uniqueItems"):
+        what = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
+        yield Cause(f"{path}.uniqueItems", FORBIDDEN, what)
+    causes = [*_inside(node, path, depth), *_list(node, path), *_pattern(node, path)]
+    yield from causes
+    if node.get("default") is not None and not causes:
+        yield from _default(node, path)
+
+
+def _pattern(node: Node, path: str) -> Causes:
+    pattern = node.get("pattern")
+    if pattern is not None and not isinstance(pattern, str):
+        yield Cause(f"{path}.pattern", INVALID, "must be a string")
+    elif pattern and isinstance(problem := syntax_problem(pattern), InvalidPattern):
+        what = f"must be a valid regular expression in RE2's syntax, but isn't: {problem}"
+        yield Cause(f"{path}.pattern", INVALID, what)
+
+
+def _inside(node: Node, path: str, depth: int) -> Causes:
+    fields, additional, items = (
+        node.get(key) for key in ("properties", "additionalProperties", "items")
+    )
+    for name, inside in (fields or {}).items():
+        yield from _node(inside, f"{path}.properties[{name}]", depth + 1)
+    if additional is False:
+        what = "must not be false"
+        yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
+    elif additional is not None:
+        if fields and additional is not True:
+            what = "additionalProperties and properties are mutual exclusive"
+            yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
+        if additional is not True:
+            yield from _node(additional, f"{path}.additionalProperties", depth + 1)
+    if isinstance(items, list):
+        what = "items must be a schema object and not an array"
+        yield Cause(f"{path}.items", FORBIDDEN, what)
+    elif items is not None:
+        yield from _node(items, f"{path}.items", depth + 1)
+    elif node.get("type") == "array":
+        yield Cause(f"{path}.items", REQUIRED, "must be specified")
+    for key in ("allOf", "anyOf", "oneOf", "not"):
+        given = node.get(key)
+        for number, each in enumerate(given if isinstance(given, list) else [given]):
+            at = f"{path}.{key}" if key == "not" else f"{path}.{key}[{number}]"
+            if each is not None:
+                yield from _of_values(each, node, at, depth + 1)
+
+
+_NOT_OF_VALUES = ("type", "default", "additionalProperties", "nullable", "description", "title")
+
+
+def _of_values(node: Any, parent: Node, path: str, depth: int) -> Causes:
+    """Validate that a schema under ``allOf`` or the like contains only value validations."""
+    if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
+        yield Cause(path, INVALID, f"expected a schema nested at most {DEPTH_LIMIT} levels deep")
+        return
+    yield from _pattern(node, path)
+    for key in _NOT_OF_VALUES:
+        is_type = key == "type" and parent.get(INT_OR_STRING)
+        if node.get(key) and not is_type:
+            yield Cause(f"{path}.{key}", FORBIDDEN, "must be empty to be structural")
+    for name, inside in (node.get("properties") or {}).items():
+        at = f"{path}.properties[{name}]"
+        known = (parent.get("properties") or {}).get(name)
+        if known is None:
+            what = f"because it is defined in {path}.properties[{name}]"
+            yield Cause(at, REQUIRED, what)
+        yield from _of_values(inside, known or {}, at, depth + 1)
+    items = node.get("items")
+    if items is not None:
+        yield from _of_values(items, parent.get("items") or {}, f"{path}.items", depth + 1)
+    for key in ("allOf", "anyOf", "oneOf", "not"):
+        given = node.get(key)
+        for each in given if isinstance(given, list) else [given]:
+            if each is not None:
+                yield from _of_values(each, parent, f"{path}.{key}", depth + 1)
+
+
+def _list(node: Node, path: str) -> Causes:
+    """Validate list types: a list-map must have keys, and its items must declare them."""
+    of_keys, of_type = "x-kubernetes-list-map-keys", "x-kubernetes-list-type"
+    keys, type, items = node.get(of_keys) or (), node.get(of_type), node.get("items")
+    yield from among(type, ("atomic", "set", "map"), f"{path}.{of_type}")
+    if type is not None and node.get("type") != "array":
+        reason = INVALID if node.get("type") else REQUIRED
+        yield Cause(f"{path}.type", reason, f"must be array if {of_type} is set")
+    if type != "map":
+        if keys:
+            reason = REQUIRED if type is None else INVALID
+            yield Cause(f"{path}.{of_type}", reason, f"must be map if {of_keys} is set")
+        return
+    if not keys:
+        yield Cause(f"{path}.{of_keys}", REQUIRED, f"must be set if {of_type} is map")
+    if not isinstance(items, Mapping):
+        yield Cause(f"{path}.items", REQUIRED, f"must be set if {of_type} is map")
+    elif items.get("type") != "object":
+        yield Cause(f"{path}.items.type", INVALID, f"must be object if {of_type} is map")
+    else:
+        for number, key in enumerate(keys):
+            field = (items.get("properties") or {}).get(key)
+            if not isinstance(field, Mapping) or key in keys[:number]:
+                yield Cause(
+                    f"{path}.{of_keys}",
+                    INVALID,
+                    "each entry must name a different property of the list's items",
+                )
+            elif "default" not in field and key not in (items.get("required") or ()):
+                what = "a list-map key must be required or have a default"
+                yield Cause(f"{path}.items.properties[{key}].default", REQUIRED, what)
+
+
+def _default(node: Node, path: str) -> Causes:
+    """Validate a default: it must satisfy the schema and contain no unknown fields."""
+    default = node["default"]
+    if not same_json(pruned_as(default, node), default):
+        yield Cause(f"{path}.default", INVALID, "must not have unknown fields")
+    for cause in check(completed_as(default, node), node, f"{path}.default"):
+        yield Cause(cause.field, cause.reason, cause.message)

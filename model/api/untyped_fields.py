@@ -1,0 +1,214 @@
+"""Accessors and defaults for uninterpreted fields, which an object stores as JSON in ``rest``.
+
+Models the parts of ``pkg/apis/core/v1/defaults.go`` that cover fields the model does not interpret.
+The OpenAPI schema gives each field's struct type, so each default is declared once, per struct. A
+null is treated as an absent field. A value whose type differs from the schema's is left unchanged.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from functools import lru_cache
+from typing import TypeAlias
+
+from wavetank.model.api.json_mapping import Json, Rest, thaw
+from wavetank.model.api.quantity import canonical
+from wavetank.model.api.schema import openapi
+from wavetank.model.frozen_map import FrozenMap
+
+_MODE: Rest = FrozenMap({"defaultMode": 0o644})
+
+
+def items_of(carried: Rest, key: str) -> Iterator[tuple[int, Rest]]:
+    """Yield (index, object) for each object in a list field; yield nothing if there is no list."""
+    found = carried.get(key)
+    for position, item in enumerate(found if isinstance(found, tuple) else ()):
+        if isinstance(item, FrozenMap):
+            yield position, item
+
+
+def within(carried: Rest, *keys: str) -> Rest:
+    """Return the nested object at this path of keys, or an empty object if there is none."""
+    for key in keys:
+        found = carried.get(key)
+        if not isinstance(found, FrozenMap):
+            return FrozenMap()
+        carried = found
+    return carried
+
+
+def text_of(carried: Rest, key: str) -> str:
+    """Return the value of a string field, or "" if there is none."""
+    found = carried.get(key)
+    return found if isinstance(found, str) else ""
+
+
+def completed(said: Rest, defaults: Mapping[str, Json]) -> Rest:
+    """Add defaults for the missing keys. Return the same object if no key is missing."""
+    return said.update({key: value for key, value in defaults.items() if key not in said})
+
+
+def _volume(volume: Rest) -> Rest:
+    """Default a volume without a source to emptyDir."""
+    return volume if volume.discard("name") else volume.set("emptyDir", FrozenMap())
+
+
+def _limits(item: Rest) -> Rest:
+    """Default a Container LimitRangeItem: default from max, defaultRequest from default or min."""
+    if item.get("type") != "Container":
+        return item
+    for field, sources in (("default", ("max",)), ("defaultRequest", ("default", "min"))):
+        for source in sources:
+            amounts = completed(within(item, field), within(item, source))
+            if amounts:
+                item = item.set(field, amounts)
+    return item
+
+
+def _device_request(request: Rest) -> Rest:
+    """Default a request for devices to an exact count of one."""
+    request = completed(request, {"allocationMode": "ExactCount"})
+    is_uncounted = request["allocationMode"] == "ExactCount" and not request.get("count")
+    return request.set("count", 1) if is_uncounted else request
+
+
+def _policy(type: str, value: int) -> Rest:
+    return FrozenMap({"type": type, "value": value, "periodSeconds": 15})
+
+
+_UP: Rest = FrozenMap(
+    {
+        "policies": (_policy("Pods", 4), _policy("Percent", 100)),
+        "selectPolicy": "Max",
+        "stabilizationWindowSeconds": 0,
+    }
+)
+_DOWN: Rest = FrozenMap({"policies": (_policy("Percent", 100),), "selectPolicy": "Max"})
+
+
+def full_behavior(said: Rest) -> Rest:
+    """Fill in the default scaleUp and scaleDown rules of an autoscaler that sets ``behavior``."""
+    up, down = (within(said, field) for field in ("scaleUp", "scaleDown"))
+    return said.update({"scaleUp": completed(up, _UP), "scaleDown": completed(down, _DOWN)})
+
+
+def _debugging(container: Rest) -> Rest:
+    """Give an ephemeral container the usual image pull and termination message defaults."""
+    _, _, tag = text_of(container, "image").rpartition("/")[2].partition(":")
+    latest = "@" not in text_of(container, "image") and tag in ("", "latest")
+    pull_policy = FrozenMap({"imagePullPolicy": "Always" if latest else "IfNotPresent"})
+    return completed(container, pull_policy.update(_ENDS))
+
+
+_ENDS: Rest = FrozenMap(
+    {
+        "resources": FrozenMap(),
+        "terminationMessagePath": "/dev/termination-log",
+        "terminationMessagePolicy": "File",
+    }
+)
+
+_HOOK: Rest = FrozenMap(
+    {
+        "failurePolicy": "Fail",
+        "matchPolicy": "Equivalent",
+        "namespaceSelector": FrozenMap(),
+        "objectSelector": FrozenMap(),
+        "timeoutSeconds": 10,
+    }
+)
+
+_Defaults: TypeAlias = Rest | Callable[[Rest], Rest]
+
+DEFAULTS: Mapping[str, _Defaults] = {
+    "core/v1/Volume": _volume,
+    "core/v1/EphemeralContainer": _debugging,
+    "core/v1/ConfigMapVolumeSource": _MODE,
+    "core/v1/SecretVolumeSource": _MODE,
+    "core/v1/DownwardAPIVolumeSource": _MODE,
+    "core/v1/ProjectedVolumeSource": _MODE,
+    "core/v1/ServiceAccountTokenProjection": FrozenMap({"expirationSeconds": 3600}),
+    "core/v1/HostPathVolumeSource": FrozenMap({"type": ""}),
+    "core/v1/ObjectFieldSelector": FrozenMap({"apiVersion": "v1"}),
+    "core/v1/ResourceFieldSelector": FrozenMap({"divisor": "0"}),
+    "core/v1/HTTPGetAction": FrozenMap({"path": "/", "scheme": "HTTP"}),
+    "core/v1/EndpointPort": FrozenMap({"protocol": "TCP"}),
+    "core/v1/GRPCAction": FrozenMap({"service": ""}),
+    "core/v1/Probe": FrozenMap(
+        {"timeoutSeconds": 1, "periodSeconds": 10, "successThreshold": 1, "failureThreshold": 3}
+    ),
+    "core/v1/PersistentVolumeClaimSpec": FrozenMap({"volumeMode": "Filesystem"}),
+    "core/v1/PersistentVolumeClaimTemplate": lambda template: (  # Go clients send empty metadata
+        template if template.get("metadata") else template.discard("metadata")
+    ),
+    "core/v1/PersistentVolumeClaim": FrozenMap(
+        {
+            "apiVersion": "v1",
+            "kind": "PersistentVolumeClaim",
+            "status": FrozenMap({"phase": "Pending"}),
+        }
+    ),
+    "autoscaling/v2/HorizontalPodAutoscalerBehavior": full_behavior,
+    "core/v1/PersistentVolumeClaimStatus": FrozenMap({"phase": "Pending"}),
+    "core/v1/LoadBalancerIngress": lambda point: completed(
+        point, {"ipMode": "VIP"} if "ip" in point else {}
+    ),
+    "networking/v1/IngressClassParametersReference": FrozenMap({"scope": "Cluster"}),
+    "core/v1/LimitRangeItem": _limits,
+    "resource/v1/ExactDeviceRequest": _device_request,
+    "resource/v1/DeviceSubRequest": _device_request,
+    "resource/v1/DeviceToleration": FrozenMap({"operator": "Equal"}),
+    "flowcontrol/v1/LimitedPriorityLevelConfiguration": FrozenMap(
+        {"lendablePercent": 0, "nominalConcurrencyShares": 30}
+    ),
+    "batch/v1/PodFailurePolicyOnPodConditionsPattern": FrozenMap({"status": "True"}),
+    "admissionregistration/v1/ValidatingWebhook": _HOOK,
+    "admissionregistration/v1/MutatingWebhook": _HOOK.set("reinvocationPolicy", "Never"),
+    "admissionregistration/v1/RuleWithOperations": FrozenMap({"scope": "*"}),
+    "admissionregistration/v1/ServiceReference": FrozenMap({"port": 443}),
+    "admissionregistration/v1/NamedRuleWithOperations": FrozenMap({"scope": "*"}),
+    "admissionregistration/v1/MatchResources": _HOOK.discard("failurePolicy").discard(
+        "timeoutSeconds"
+    ),
+    "apiregistration/v1/ServiceReference": FrozenMap({"port": 443}),
+}
+"""Defaults by struct: the values of omitted fields, or a function that fills them in."""
+
+_NONE: Rest = FrozenMap()
+
+
+@lru_cache(maxsize=1024)
+def with_defaults(carried: Rest, struct: str) -> Rest:
+    """Apply the defaults of nested structs to the uninterpreted fields of a ``struct`` object."""
+    fields = openapi.struct(struct)
+    for key, item in carried.items():
+        if key in fields and (
+            isinstance(item, FrozenMap | tuple) or fields[key].type == "quantity"
+        ):
+            defaulted = _filled(item, fields[key].type)
+            if defaulted is not item:
+                carried = carried.set(key, defaulted)
+    return carried
+
+
+def _filled(item: Json, type: str) -> Json:
+    if type == "quantity":
+        spelled = canonical(thaw(item))
+        return spelled if isinstance(spelled, str) and spelled != item else item
+    if type == "{}quantity" and isinstance(item, FrozenMap):
+        amounts = FrozenMap({name: _filled(each, "quantity") for name, each in item.items()})
+        return item if amounts == item else amounts
+    if type.startswith("[]"):
+        if not isinstance(item, tuple):
+            return item
+        items = tuple(_filled(each, type[2:]) for each in item)
+        return item if all(a is b for a, b in zip(items, item, strict=True)) else items
+    if "/" not in type or type.startswith("{}") or not isinstance(item, FrozenMap):
+        return item
+    fields = item
+    for key, value in item.items():
+        if value is None:
+            fields = fields.discard(key)
+    fields = with_defaults(fields, type)
+    defaults = DEFAULTS.get(type, _NONE)
+    return defaults(fields) if callable(defaults) else completed(fields, defaults)

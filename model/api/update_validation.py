@@ -1,0 +1,179 @@
+"""Update validation that goes beyond simple immutable fields.
+
+Models ``ValidateUpdate`` of the apps/v1 and batch/v1 strategies (pkg/registry) and
+``ValidateServiceClusterIPsRelatedFields``. For some kinds the real API server validates the spec
+twice, as a new object and as an update, and reports each cause twice. The model does the same,
+because clients count the causes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.model.api import batch_validation, service_validation
+from wavetank.model.api.affinity import Affinity
+from wavetank.model.api.batch import Job
+from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
+from wavetank.model.api.codec import decode, encode
+from wavetank.model.api.job_selector import own_selector_is_good
+from wavetank.model.api.json_mapping import Rest, camel
+from wavetank.model.api.node import Node
+from wavetank.model.api.placement_validation import toleration_is_good
+from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.selectors import Toleration, matches
+from wavetank.model.api.service import Service
+from wavetank.model.evolve import evolve
+
+
+def node_change(old: Node, new: Node) -> Iterator[Cause]:
+    """Validate a Node update: podCIDRs and providerID can be set once, and externalID is fixed."""
+    for key in ("podCIDRs", "providerID"):
+        if old.spec.rest.get(key) and old.spec.rest[key] != new.spec.rest.get(key):
+            yield Cause(f"spec.{key}", FORBIDDEN, "may not change once it is set")
+    if old.spec.rest.get("externalID") != new.spec.rest.get("externalID"):
+        yield Cause("spec.externalID", FORBIDDEN, "may not be updated")
+
+
+def job_change(old: Job, new: Job) -> Iterator[Cause]:
+    """Validate a Job update. The Job must have a selector that matches its template's labels."""
+    yield from own_selector_is_good(new, old)
+    yield from _selects(new)
+    yield from batch_validation.job(new)
+    yield from _selects(new)
+    yield from batch_validation.job_spec_change(old, new)
+
+
+def _selects(job: Job) -> Iterator[Cause]:
+    spec = job.spec
+    if spec.selector is None:
+        yield Cause("spec.selector", REQUIRED, "the field is missing")
+    if not matches(spec.selector, spec.template.labels):
+        what = "`selector` does not match template `labels`"
+        yield Cause("spec.template.metadata.labels", INVALID, what)
+
+
+def service_change(old: Service, new: Service) -> Iterator[Cause]:
+    """Validate a Service update: clusterIP requires clusterIPs, and the primary IP stays."""
+    yield from service_validation.service_change(old, new)
+    spec = new.spec
+    if "clusterIPs" in old.spec.rest and spec.cluster_ip and not spec.rest.get("clusterIPs"):
+        yield Cause("spec.clusterIPs", REQUIRED, "is to be given together with clusterIP")
+
+
+def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
+    """Validate a Pod update. Few spec fields are mutable, most in one direction only.
+
+    An update may change images, correct a negative grace period, shorten the active deadline, add
+    tolerations and remove scheduling gates. A pod that still has scheduling gates may also tighten
+    its node selector and node affinity.
+    """
+    old_spec, spec = old.spec, new.spec
+    for field in ("containers", "init_containers"):
+        if len(getattr(old_spec, field)) != len(getattr(spec, field)):
+            what = "pod updates may not add or remove containers"
+            yield Cause(f"spec.{camel(field)}", FORBIDDEN, what)
+            return
+    yield from _deadline(old_spec.rest.get(_DEADLINE), spec.rest.get(_DEADLINE))
+    if not all(any(_still(each, now) for now in spec.tolerations) for each in old_spec.tolerations):
+        what = "existing toleration can not be modified except its tolerationSeconds"
+        yield Cause("spec.tolerations", FORBIDDEN, what)
+
+    elif spec.tolerations != old_spec.tolerations:
+        for number, each in enumerate(spec.tolerations):
+            yield from toleration_is_good(each, f"spec.tolerations[{number}]")
+    gates = old_spec.rest.get(_GATES) or ()
+    for number, gate in enumerate(spec.rest.get(_GATES) or ()):
+        if gate not in gates:
+            what = "only deletion is allowed, but found new scheduling gates"
+            yield Cause(f"spec.{_GATES}[{number}].name", FORBIDDEN, what)
+    grace = old_spec.termination_grace_period_seconds
+    if grace < 0 and spec.termination_grace_period_seconds == 1:
+        grace = 1
+    allowed = evolve(
+        old_spec,
+        containers=_with_images(old_spec.containers, spec.containers),
+        init_containers=_with_images(old_spec.init_containers, spec.init_containers),
+        tolerations=spec.tolerations,
+        termination_grace_period_seconds=grace,
+        rest=_but(old_spec.rest),
+    )
+    if gates:
+        yield from _narrowed(old_spec, spec)
+        allowed = evolve(allowed, node_selector=spec.node_selector)
+        before, after = (
+            evolve(each.affinity or Affinity(), node_affinity=None) for each in (old_spec, spec)
+        )
+        if before == after:
+            allowed = evolve(allowed, affinity=spec.affinity)
+    if allowed != evolve(spec, rest=_but(spec.rest)):
+        what = "pod updates may not change fields other than images, and may add tolerations"
+        yield Cause("spec", FORBIDDEN, what)
+
+
+_DEADLINE, _GATES = "activeDeadlineSeconds", "schedulingGates"
+
+
+def _narrowed(old_spec: PodSpec, new_spec: PodSpec) -> Iterator[Cause]:
+    """Validate that a gated pod's node selector and node affinity only become stricter."""
+    if not old_spec.node_selector.items() <= new_spec.node_selector.items():
+        yield Cause("spec.nodeSelector", INVALID, "labels may only be added")
+    before, after = ((each.affinity or Affinity()).node or () for each in (old_spec, new_spec))
+    required = "requiredDuringSchedulingIgnoredDuringExecution"
+    at = f"spec.affinity.nodeAffinity.{required}.nodeSelectorTerms"
+    if before and len(before) != len(after):
+        yield Cause(at, INVALID, "terms may be neither added nor taken away")
+        return
+    for number, (old, new) in enumerate(zip(before, after, strict=False)):
+        pairs = (old.match_expressions, new.match_expressions), (old.match_fields, new.match_fields)
+        if any(longer[: len(first)] != first for first, longer in pairs):
+            yield Cause(f"{at}[{number}]", INVALID, "requirements may only be added")
+
+
+def _but(rest: Rest) -> Rest:
+    """Return a pod spec's uninterpreted fields without the mutable ones."""
+    if _DEADLINE in rest or _GATES in rest:
+        return rest.discard(_DEADLINE).discard(_GATES)
+    return rest
+
+
+def _deadline(old: int | None, new: int | None) -> Iterator[Cause]:
+    if old is not None and (new is None or new > old):
+        what = "must be less than or equal to previous value" if new else "must not be taken away"
+        yield Cause(f"spec.{_DEADLINE}", INVALID, what)
+
+
+def _still(old: Toleration, new: Toleration) -> bool:
+    """Return whether two tolerations are equal apart from tolerationSeconds."""
+    return evolve(old, toleration_seconds=new.toleration_seconds, rest=new.rest) == new
+
+
+def _with_images(old: tuple[Container, ...], new: tuple[Container, ...]) -> tuple[Container, ...]:
+    """Return the old containers with the new images, keeping the old pull policies."""
+    return tuple(
+        decode(Container, encode(each) | {"image": now.image})
+        if now.rest != each.rest
+        else evolve(each, image=now.image)
+        for each, now in zip(old, new, strict=True)
+    )
+
+
+def pod_status_change(old: Pod, new: Pod) -> Iterator[Cause]:
+    """Validate a Pod status update: finished containers stay terminated, and qosClass is fixed.
+
+    Models ``ValidatePodStatusUpdate`` and ``ValidateContainerStateTransition``. Any phase
+    transition is accepted: it is the kubelet's job to keep a pod in a terminal phase.
+    """
+    old_qos, new_qos = old.status.rest.get("qosClass"), new.status.rest.get("qosClass")
+    if old_qos and new_qos and old_qos != new_qos:
+        yield Cause("status.qosClass", INVALID, "field is immutable")
+    policy = old.spec.restart_policy
+    if policy == "Always":
+        return
+    terminated = {each.name: each.state.terminated for each in new.status.container_statuses}
+    for number, each in enumerate(old.status.container_statuses):
+        ended = each.state.terminated
+        if ended is None or terminated.get(each.name, ended) is not None:
+            continue
+        if policy == "Never" or ended.exit_code == 0:
+            what = "may not be transitioned to non-terminated state"
+            yield Cause(f"status.containerStatuses[{number}].state", FORBIDDEN, what)

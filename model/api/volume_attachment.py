@@ -1,0 +1,77 @@
+"""Accessors for the attached and in-use volumes in a node's status, and for a pod's claims.
+
+Models ``volumesAttached`` and ``volumesInUse`` (core/v1 ``NodeStatus``). The attach/detach
+controller writes the first list and the node's kubelet the second. A volume is identified by the
+name of its PersistentVolume.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from wavetank.model.api.json_mapping import Json, Rest
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolume
+from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+EPHEMERAL_CLAIMS = "wavetank.dev/ephemeral-claims"
+"""Annotation of a pod whose generic ephemeral volumes get claims. Elsewhere they are ignored."""
+
+NOT_ATTACHED = "wavetank.dev/not-attached"
+"""Annotation of a CSI volume, or its class, for its driver's ``attachRequired: false``."""
+
+_MOUNTED_SOURCES = frozenset({"nfs", "hostPath", "local", "cephfs", "glusterfs", "azureFile"})
+
+
+def is_attachable(volume: PersistentVolume) -> bool:
+    """Return whether the volume's plugin is an ``AttachableVolumePlugin`` (pkg/volume)."""
+    is_marked = NOT_ATTACHED in volume.metadata.annotations
+    return not is_marked and _MOUNTED_SOURCES.isdisjoint(volume.spec.rest)
+
+
+def claims_of(pod: Pod) -> Iterator[str]:
+    """Yield the keys of the PersistentVolumeClaims that the pod's volumes refer to."""
+    for volume in (pod.spec.rest.get("volumes") or ()) if pod.spec.rest else ():
+        source = volume.get("persistentVolumeClaim")
+        if source:
+            yield f"{pod.metadata.namespace}/{source.get('claimName')}"
+        elif "ephemeral" in volume and EPHEMERAL_CLAIMS in pod.metadata.annotations:
+            yield f"{key_of(pod)}-{volume.get('name')}"
+
+
+def ephemeral_claims(pod: Pod) -> Iterator[tuple[str, Rest]]:
+    """Yield the key and the template of the claim for each generic ephemeral volume."""
+    if EPHEMERAL_CLAIMS in pod.metadata.annotations:
+        for _, volume in items_of(pod.spec.rest, "volumes"):
+            if template := within(volume, "ephemeral", "volumeClaimTemplate"):
+                yield f"{key_of(pod)}-{volume.get('name')}", template
+
+
+def attached_to(node: Node) -> tuple[str, ...]:
+    """Return the volumes that are attached to the node."""
+    return tuple(each.get("name", "") for each in node.status.rest.get("volumesAttached") or ())
+
+
+def in_use_on(node: Node) -> tuple[str, ...]:
+    """Return the volumes that the node's kubelet has mounted or is about to mount."""
+    return tuple(node.status.rest.get("volumesInUse") or ())
+
+
+def with_attached(node: Node, volumes: Iterable[str]) -> Node:
+    """Return the node with ``volumesAttached`` set to these volumes."""
+    entries = tuple(FrozenMap({"name": name, "devicePath": ""}) for name in sorted(volumes))
+    return _with(node, "volumesAttached", entries)
+
+
+def with_in_use(node: Node, volumes: Iterable[str]) -> Node:
+    """Return the node with ``volumesInUse`` set to these volumes."""
+    return _with(node, "volumesInUse", tuple(sorted(volumes)))
+
+
+def _with(node: Node, field: str, value: Json) -> Node:
+    rest = node.status.rest.set(field, value) if value else node.status.rest.discard(field)
+    return evolve(node, status=evolve(node.status, rest=Rest(rest)))

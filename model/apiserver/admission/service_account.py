@@ -1,0 +1,43 @@
+"""ServiceAccount admission plugin: a pod's service account must exist in its namespace.
+
+Models ``plugin/pkg/admission/serviceaccount``. Not modelled: the token volume, and accounts that
+restrict pods to the secrets they list.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.ephemeral_containers import MIRROR
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.admission.attributes import About, looked_up
+from wavetank.model.apiserver.denial import Policy
+from wavetank.model.apiserver.effects import Part
+from wavetank.model.evolve import evolve
+
+
+def with_account(about: About) -> Part:
+    """Return the pod with its service account name and pull secrets set, or a rejection."""
+    pod: Pod = about.obj
+    rest, namespace = pod.spec.rest, pod.metadata.namespace
+    if MIRROR in pod.metadata.annotations:
+        names_account = "serviceAccountName" in rest
+        return (
+            about.refused("a mirror pod may not reference service accounts")
+            if names_account
+            else pod
+        )
+    name = rest.get("serviceAccountName") or "default"
+    key = f"{namespace}/{name}"
+    account: ServiceAccount | None = yield from looked_up(ServiceAccount.kind, key)
+    if account is None:
+        return about.refused(
+            f'error looking up service account {key}: serviceaccount "{name}" not found',
+            Policy.REFERENCE,
+            name,
+        )
+    # The deprecated serviceAccount field is added to responses and never stored.
+    rest = rest.set("serviceAccountName", name)
+    secrets = account.rest.get("imagePullSecrets")
+    if secrets and not rest.get("imagePullSecrets"):
+        rest = rest.set("imagePullSecrets", secrets)
+    return evolve(pod, spec=evolve(pod.spec, rest=rest))

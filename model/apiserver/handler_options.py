@@ -1,0 +1,46 @@
+"""Per-request handling options, such as the Kubernetes release, dry run and admission.
+
+The defaults are for the simulated controllers and users, which read fewer fields than real clients
+do. The same handlers serve both; :class:`Terms` describes what they skip for simulated clients.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.kind import Kind
+from wavetank.model.api.rbac import User
+from wavetank.model.apiserver.admission.config import UNGOVERNED, Admission
+from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.values import frozen
+
+
+@frozen
+class Terms:
+    """The options under which a request is handled.
+
+    - ``release``: the Kubernetes release to emulate.
+    - ``dry_run``: do everything except the write.
+    - ``in_full``: also do what no simulated component observes and what would only lengthen runs.
+      Services get addresses and ports, a bound pod gets the PodScheduled condition, and a pod that
+      is deleted immediately is marked in a separate write before it is removed.
+    - ``whole``: the kind has no status subresource, which is possible for custom kinds.
+    - ``admission``: the admission configuration.
+    - ``row``: the request's custom kind; None for a built-in kind or if the CRD is unknown.
+    - ``api_version``, ``now``: the API version of an HTTP request, and its time in seconds.
+    - ``user``: the user of an HTTP request, or None for an administrator.
+    - ``manager``: the field manager of a typed status update, or "" not to track it.
+    """
+
+    release: Release = CURRENT
+    dry_run: bool = False
+    in_full: bool = False
+    whole: bool = False
+    admission: Admission = UNGOVERNED
+    row: Kind | None = None
+    api_version: str = ""
+    now: int = 0
+    user: User | None = None
+    manager: str = ""
+
+
+IN_WORLDS = Terms()
+"""The terms for simulated clients."""

@@ -1,0 +1,347 @@
+"""Updates, status updates and pod bindings, with optimistic concurrency.
+
+Models ``Store.Update`` (apiserver/pkg/registry/generic/registry/store.go), ``BeforeUpdate`` and the
+``binding`` subresource (pkg/registry/core/pod/storage/storage.go). An update replaces the spec and
+metadata, and a status update replaces the status; neither changes the other's part. A no-op update
+writes nothing. Each decision is a separate small function.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
+from wavetank.model.api.custom_resources import CustomResource
+from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.kinds import causes_of_change, kind_named
+from wavetank.model.api.meta import Condition, ObjectMeta, condition, key_of
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.pod import Pod, is_gated
+from wavetank.model.api.status_validation import status_refused
+from wavetank.model.api.validation import metadata_is_good
+from wavetank.model.apiserver.admission.chain import weighed
+from wavetank.model.apiserver.custom_resources import as_in_storage, custom_causes
+from wavetank.model.apiserver.effects import Handler, Part
+from wavetank.model.apiserver.errors import conflict, invalid
+from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
+from wavetank.model.apiserver.managed_fields import same_but_for_times
+from wavetank.model.apiserver.requests import Bind, Response, Update, UpdateStatus
+from wavetank.model.apiserver.strategies import prepared_for_status, prepared_for_update
+from wavetank.model.apiserver.strict_validation import asked_of_clients
+from wavetank.model.apiserver.transaction import Prepared, put_over, remove
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.evolve import evolve
+from wavetank.model.semantic_types import Moment
+
+
+def update(request: Update, terms: Terms = IN_WORLDS) -> Handler:
+    """Update the object's spec and metadata."""
+    obj = as_stored(request.obj)
+    version = request.resource_version
+
+    def decide(found: KeyValue) -> Prepared | Response | Part:
+        if terms is IN_WORLDS:
+            return updated(found, obj, version)
+        return weighed(found, obj, lambda mutated: updated(found, mutated, version, terms), terms)
+
+    return guaranteed_update(obj.kind, key_of(obj), decide)
+
+
+def update_status(request: UpdateStatus, terms: Terms = IN_WORLDS) -> Handler:
+    """Update the object's status."""
+    obj = request.obj
+
+    def decide(found: KeyValue) -> Prepared | Response | Part:
+        if terms is IN_WORLDS:
+            return status_updated(found, request)
+
+        def written(mutated: Any) -> Prepared | Response:
+            return status_updated(found, evolve(request, obj=mutated), terms)
+
+        return weighed(found, obj, written, terms, "status")
+
+    return guaranteed_update(obj.kind, key_of(obj), decide)
+
+
+def bind(request: Bind, now: Moment) -> Handler:
+    """Bind a pod to a node. Only the pod is checked."""
+    return guaranteed_update(Pod.kind, request.key, lambda found: bound(found, request, now))
+
+
+def updated(
+    found: KeyValue, obj: Any, resource_version: int | None, terms: Terms = IN_WORLDS
+) -> Prepared | Response:
+    """Return the transaction that updates the object's spec and metadata, or a response."""
+    why = why_not_expected(found, obj.metadata.uid, resource_version)
+    if why is not None:
+        return conflict(obj.kind, key_of(obj), why)
+    obj = with_stored_finalizers(found.value, obj)
+    return replaced(found, with_servers_part(found.value, obj, terms), terms)
+
+
+def with_stored_finalizers(stored: Any, obj: Any) -> Any:
+    """Undo a change of a Namespace's ``spec.finalizers``, which only ``finalize`` may make."""
+    return evolve(obj, spec=stored.spec) if isinstance(stored, Namespace) else obj
+
+
+def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
+    """Validate the update to ``changed``; return the transaction that writes it, or a response."""
+    stored, gates = found.value, terms.admission.disabled_gates
+    causes = (
+        *metadata_refused(stored, changed),
+        *causes_of_change(stored, changed),
+        *custom_causes(changed, stored, terms),
+        *(asked_of_clients(stored, changed, terms.api_version, gates) if terms.api_version else ()),
+    )
+    if causes:
+        looks = (stored.kind not in _LOOKED_AT_ONCE) + (stored.kind not in _NOT_AS_NEW)
+        if stored.kind in terms.release.validated_twice:
+            causes, looks = (*causes, *kind_named(stored.kind).validate(changed)), looks + 1
+        causes = _as_often(causes, 1 if terms.row else looks)
+        return invalid(stored.kind, key_of(stored), causes)
+    return _written(found, changed, terms)
+
+
+def _written(found: KeyValue, changed: Any, terms: Terms) -> Prepared | Response:
+    """Return the transaction that writes a valid object, or a response if the update is a no-op."""
+    stored = found.value
+    if terms.in_full:
+        changed = as_in_storage(changed, terms)
+    if changed == stored or (terms.in_full and same_but_for_times(stored, changed)):
+        return Response(obj=stored, resource_version=found.mod_revision)
+    if may_be_removed(changed.metadata) and not is_held(changed):
+        return remove(found, changed, by_update=True)
+    return put_over(found, changed)
+
+
+def status_updated(
+    found: KeyValue, request: UpdateStatus, terms: Terms = IN_WORLDS
+) -> Prepared | Response:
+    """Return the transaction that updates the object's status, or a response."""
+    obj = request.obj
+    why = why_not_expected(found, obj.metadata.uid, request.resource_version)
+    if why is not None:
+        return conflict(obj.kind, key_of(obj), why)
+    changed = evolve(found.value, status=obj.status)
+    if terms.manager:
+        # Imported on demand: only served models have field managers.
+        from wavetank.model.apiserver.status_manager import with_status_manager
+
+        changed = with_status_manager(found.value, changed, terms)
+    return with_status(found, changed, terms)
+
+
+def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
+    """Validate the status update; return the transaction that writes it, or a response."""
+    stored = found.value
+    guards = terms.release.guards_statuses
+    if terms.in_full:
+        changed = prepared_for_status(stored, changed, terms.now)
+    if (
+        guards
+        and stored.kind == "Pod"
+        and "qosClass" in stored.status.rest.keys() - changed.status.rest
+    ):
+        # Omitting the QoS class leaves it unchanged (podStatusStrategy.PrepareForUpdate).
+        rest = changed.status.rest.set("qosClass", stored.status.rest["qosClass"])
+        changed = evolve(changed, status=evolve(changed.status, rest=rest))
+    if stored == changed:
+        return Response(obj=stored, resource_version=found.mod_revision)
+    row = kind_named(stored.kind)
+    metadata_causes = (
+        () if changed.metadata is stored.metadata else metadata_is_good(changed, row.validate_name)
+    )
+    causes = (
+        *_as_often(tuple(metadata_causes), stored.kind not in _STATUS_LOOKED_AT_ONCE),
+        *metadata_refused(stored, changed, status=True),
+        *(status_refused(stored, changed, of_jobs=guards) if terms.in_full else ()),
+        *row.validate_status(stored, changed),
+        *custom_causes(changed, stored, terms, status=True),
+    )
+    if causes:
+        return invalid(stored.kind, key_of(stored), causes)
+    return _written(found, changed, terms)
+
+
+def bound(
+    found: KeyValue, request: Bind, now: Moment, terms: Terms = IN_WORLDS
+) -> Prepared | Response:
+    """Return the transaction that binds a pod to its node, or a conflict."""
+    pod: Pod = found.value
+    why = binding_refused(pod, request.uid)
+    if why is not None:
+        return conflict(Pod.kind, request.key, why)
+    pod = evolve(pod, spec=evolve(pod.spec, node_name=request.node_name))
+    status = pod.status
+    if terms.release.clears_nominations:
+        status = evolve(status, nominated_node_name="")
+    if terms.in_full:
+        conditions = with_pod_condition(status.conditions, Condition("PodScheduled", "True", now))
+    else:  # only drop PodScheduled=False, which no longer applies
+        conditions = tuple(
+            c for c in status.conditions if (c.type, c.status) != ("PodScheduled", "False")
+        )
+    return put_over(found, evolve(pod, status=evolve(status, conditions=conditions)))
+
+
+def with_pod_condition(conditions: tuple[Condition, ...], told: Condition) -> tuple[Condition, ...]:
+    """Set a condition by type, keeping the transition time if its status is unchanged."""
+    existing = condition(conditions, told.type)
+    if existing is None:
+        return (*conditions, told)
+    if existing.status == told.status:
+        told = evolve(told, last_transition_time=existing.last_transition_time)
+    return tuple(told if each is existing else each for each in conditions)
+
+
+def binding_refused(pod: Pod, uid: str | None) -> str | None:
+    """Return the reason why the pod cannot be bound, or None if it can."""
+    if uid is not None and uid != pod.metadata.uid:
+        return f"its uid is {pod.metadata.uid}, not {uid}"
+    if pod.metadata.deletion_timestamp is not None:
+        return "it is being deleted"
+    if is_gated(pod):
+        return "it has schedulingGates"
+    if pod.spec.node_name:
+        return f"it is already assigned to node {pod.spec.node_name}"
+    return None
+
+
+def is_stale(found: KeyValue, resource_version: int | None) -> bool:
+    """Return whether the request is based on a resourceVersion other than the stored one."""
+    return resource_version is not None and resource_version != found.mod_revision
+
+
+def why_not_expected(found: KeyValue, uid: str, resource_version: int | None) -> str | None:
+    """Return the reason why the UID or resourceVersion precondition fails, or None."""
+    if uid and uid != found.value.metadata.uid:
+        return f"its uid is {found.value.metadata.uid}, not {uid}"
+    if is_stale(found, resource_version):
+        return f"it has been modified (at {found.mod_revision}, not {resource_version})"
+    return None
+
+
+def metadata_refused(old: Any, new: Any, *, status: bool = False) -> Iterator[Cause]:
+    """Yield the validation errors of a metadata change; ``status`` is true for a status update.
+
+    The real API server validates metadata twice, once generically and again in the validation of
+    most kinds, and reports each cause twice. The model does the same.
+    """
+    stored, wanted = old.metadata, new.metadata
+    found = (*finalizers_refused(stored, wanted), *_identity_refused(stored, wanted))
+    yield from found
+    if old.kind not in (_STATUS_LOOKED_AT_ONCE if status else _LOOKED_AT_ONCE):
+        yield from found
+
+
+def _as_often(causes: tuple[Cause, ...], looks: int) -> tuple[Cause, ...]:
+    """Repeat each cause as upstream does for a kind that validates metadata ``looks`` times."""
+    repeated: list[Cause] = []
+    for each in causes:
+        times = looks if each.field.startswith("metadata.finalizers[") else 1
+        repeated += [each] * (2 + looks if each.field.startswith(_LOOKED_AT_AGAIN) else times)
+    return tuple(repeated)
+
+
+_NOT_AS_NEW = (
+    *("CronJob", "DaemonSet", "Deployment", "Event", "HorizontalPodAutoscaler", "Lease"),
+    *("NetworkPolicy", "Node", "PodDisruptionBudget", "PriorityClass", "ReplicaSet"),
+    *("ReplicationController", "ResourceQuota", "Service", "StatefulSet"),
+)
+"""Kinds whose update validation does not also run the create validation of the metadata."""
+_LOOKED_AT_AGAIN = ("metadata.labels", "metadata.annotations", "metadata.ownerReferences")
+_STATUS_LOOKED_AT_ONCE = ("CronJob", "PodDisruptionBudget")
+_LOOKED_AT_ONCE = (
+    *("Event", "LimitRange", "PersistentVolume", "PodDisruptionBudget"),
+    *("EndpointSlice", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+)
+
+
+def finalizers_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
+    """Yield an error if a finalizer is added to an object that is being deleted."""
+    if stored.deletion_timestamp is None:
+        return
+    added = [name for name in wanted.finalizers if name not in stored.finalizers]
+    if added:
+        message = f"no new finalizers can be added if the object is being deleted, found {added[0]}"
+        yield Cause("metadata.finalizers", FORBIDDEN, message)
+
+
+def _identity_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
+    """Yield an error for each change to the immutable identity and deletion fields."""
+    for field, old, new in (
+        ("name", stored.name, wanted.name),
+        ("namespace", stored.namespace, wanted.namespace),
+        ("uid", stored.uid, wanted.uid),
+        ("deletionTimestamp", stored.deletion_timestamp, wanted.deletion_timestamp),
+        (
+            "deletionGracePeriodSeconds",
+            stored.deletion_grace_period_seconds,
+            wanted.deletion_grace_period_seconds,
+        ),
+    ):
+        if old != new:
+            yield Cause(f"metadata.{field}", INVALID, "field is immutable")
+
+
+def with_servers_metadata(stored: Any, obj: Any) -> Any:
+    """Return ``obj`` with server-managed metadata, and omitted values, taken from ``stored``."""
+    old, sent = stored.metadata, obj.metadata
+    grace = sent.deletion_grace_period_seconds
+    metadata = evolve(
+        sent,
+        uid=sent.uid or old.uid,
+        creation_timestamp=old.creation_timestamp,
+        generation=old.generation,
+        deletion_timestamp=(
+            sent.deletion_timestamp if old.deletion_timestamp is None else old.deletion_timestamp
+        ),
+        deletion_grace_period_seconds=(
+            old.deletion_grace_period_seconds if grace is None else grace
+        ),
+    )
+    return evolve(obj, metadata=metadata)
+
+
+def with_servers_part(stored: Any, obj: Any, terms: Terms = IN_WORLDS) -> Any:
+    """Return ``obj`` with the server-managed parts: status, identity, generation and deletion."""
+    old: ObjectMeta = stored.metadata
+    row = kind_named(stored.kind)
+    has_status_subresource = row.has_status and not terms.whole
+    changed = evolve(obj, status=stored.status) if has_status_subresource else obj
+    if has_status_subresource and isinstance(obj, CustomResource):
+        changed = evolve(changed, rest=_with_status_of(stored.rest, obj.rest))
+    changed = with_servers_metadata(stored, changed)
+    same = evolve(changed, metadata=old) == stored
+    if same and terms.in_full and row.counts_annotations:
+        same = changed.metadata.annotations == old.annotations
+    if terms.in_full:
+        changed = prepared_for_update(stored, changed)
+        if stored.kind == "EndpointSlice":
+            same = same and changed.metadata.labels == old.labels
+        same = same or stored.kind == "PriorityClass" or not row.has_generation
+    if same or not old.generation:
+        return changed
+    return evolve(changed, metadata=evolve(changed.metadata, generation=old.generation + 1))
+
+
+def _with_status_of(stored: Rest, sent: Rest) -> Rest:
+    """Return a custom resource's other fields, which hold its status if that is empty."""
+    return sent.set("status", stored["status"]) if "status" in stored else sent.discard("status")
+
+
+def may_be_removed(metadata: ObjectMeta) -> bool:
+    """Return whether deletion was requested and no finalizer or grace period remains."""
+    return (
+        metadata.deletion_timestamp is not None
+        and not metadata.finalizers
+        and not metadata.deletion_grace_period_seconds
+    )
+
+
+def is_held(obj: Any) -> bool:
+    """Return whether the object is a namespace that still has ``spec.finalizers``."""
+    return isinstance(obj, Namespace) and bool(obj.spec.finalizers)

@@ -1,0 +1,148 @@
+"""Leader election state of one process.
+
+Models the state and rules of client-go's ``LeaderElector`` (tools/leaderelection). The leader is
+the holder of the component's Lease, for as long as it renews the Lease in time. Candidates do not
+trust the timestamps in the Lease, which come from another clock. Each measures from when it last
+observed a change, in seconds since the simulation began, unaffected by wall clock jumps (Go's
+monotonic clock). There is no fencing: writes from a former leader are not rejected
+(kubernetes/client-go#448).
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.coordination import LeaseSpec
+from wavetank.model.evolve import evolve
+from wavetank.model.semantic_types import Moment, ProcessName, Revision
+from wavetank.model.values import frozen
+
+LEASE_DURATION = 15
+"""Seconds without a change to the Lease after which another candidate may acquire it."""
+
+RENEW_DEADLINE = 10
+"""Seconds within which the leader must renew the Lease; otherwise its process exits."""
+
+RETRY_PERIOD = 2
+"""Seconds between attempts. (Real candidates add jitter and wait up to 2.2 times as long.)"""
+
+ELECTION = "leader election"
+"""The key under which the election programs run, outside the work queue."""
+
+LEADER_LEASES = "kube-system"
+"""The namespace of the leader election Leases."""
+
+NOBODY = LeaseSpec(lease_duration_seconds=None)
+
+
+@frozen
+class Candidacy:
+    """The leader election state of one process.
+
+    - ``component``: the component whose leader is elected, and the name of the Lease.
+    - ``name``, ``life``: the process's name and its number of starts, which form its identity.
+    - ``record``, ``resource_version``: the Lease as last observed, and its version.
+    - ``observed``: when the process observed that record.
+    - ``again``: the time of the next attempt.
+    - ``until``: when its leadership ends unless renewed, or None if it is not the leader.
+    - ``tried``: when its last successful attempt began.
+    """
+
+    component: ProcessName
+    name: ProcessName
+    life: int = 1
+    record: LeaseSpec = NOBODY
+    resource_version: Revision = 0
+    observed: Moment = 0
+    again: Moment = 0
+    until: Moment | None = None
+    tried: Moment = 0
+
+    @property
+    def identity(self) -> str:
+        """Return the holder identity. It changes on each start, like upstream's random suffix."""
+        return f"{self.name}_{self.life}"
+
+    @property
+    def leads(self) -> bool:
+        """Return whether the process believes that it is the leader."""
+        return self.until is not None
+
+    @property
+    def response_delay(self) -> int:
+        """Return the seconds from the start of the last successful attempt to its response."""
+        return self.observed - self.tried
+
+
+def started_again(candidacy: Candidacy) -> Candidacy:
+    """Return the election state after a restart: nothing observed, and a new identity.
+
+    The process therefore does not resume a Lease that it held before the restart.
+    """
+    return Candidacy(candidacy.component, candidacy.name, candidacy.life + 1)
+
+
+def having_seen(
+    candidacy: Candidacy, record: LeaseSpec, resource_version: int, now: int
+) -> Candidacy:
+    """Record a read of the Lease. Only a changed record resets the observation time."""
+    if record == candidacy.record:
+        return evolve(candidacy, resource_version=resource_version)
+    return evolve(candidacy, record=record, resource_version=resource_version, observed=now)
+
+
+def may_take(candidacy: Candidacy, silent_for: int) -> bool:
+    """Return whether the Lease, as last observed, is unheld, held by this process or expired.
+
+    ``silent_for`` is the number of seconds since the Lease was last seen to change.
+    """
+    record = candidacy.record
+    if record.holder_identity in ("", candidacy.identity):
+        return True
+    return silent_for >= (record.lease_duration_seconds or 0)
+
+
+def claimed(candidacy: Candidacy, wall_clock: int) -> LeaseSpec:
+    """Return the Lease record to write: a renewal if the process holds it, else an acquisition.
+
+    Two renewals within one second still differ, as real ones do through their microseconds.
+    """
+    record = candidacy.record
+    if record.holder_identity == candidacy.identity:
+        renewed = max(wall_clock, record.renew_time + 1)
+        return evolve(record, renew_time=renewed, lease_duration_seconds=LEASE_DURATION)
+    return LeaseSpec(
+        holder_identity=candidacy.identity,
+        renew_time=wall_clock,
+        acquire_time=wall_clock,
+        lease_duration_seconds=LEASE_DURATION,
+        lease_transitions=record.lease_transitions + (1 if candidacy.resource_version else 0),
+    )
+
+
+def released(record: LeaseSpec, wall_clock: int) -> LeaseSpec:
+    """Return the record that releases the Lease (``ReleaseOnCancel``): no holder, 1 s duration."""
+    return evolve(
+        record,
+        holder_identity="",
+        renew_time=wall_clock,
+        acquire_time=wall_clock,
+        lease_duration_seconds=1,
+    )
+
+
+def having_written(
+    candidacy: Candidacy, record: LeaseSpec, resource_version: int, tried: int, now: int
+) -> Candidacy:
+    """Record a successful write of the Lease, which makes the process the leader.
+
+    A process that was already the leader waits :data:`RETRY_PERIOD` before its next round of
+    attempts, and the renew deadline counts from then.
+    """
+    pause = RETRY_PERIOD if candidacy.leads else 0
+    return evolve(
+        candidacy,
+        record=record,
+        resource_version=resource_version,
+        observed=now,
+        tried=tried,
+        until=now + pause + RENEW_DEADLINE,
+    )

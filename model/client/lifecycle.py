@@ -1,0 +1,51 @@
+"""External events in a process's lifecycle: informer events, timers, crashes and restarts.
+
+These only update the process's memory and work queue; none of them runs a reconcile.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.election_state import started_again
+from wavetank.model.client.process import Process, enqueue
+from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
+
+
+def notice(
+    controller: Controller, process: Process, view: View, events: Iterable[WatchEvent]
+) -> Process:
+    """Run the event handlers: update the memory for each event and enqueue the affected keys."""
+    memory, queue = process.memory, process.queue
+    for event in events:
+        memory = controller.observe(memory, event)
+        queue = enqueue(queue, controller.keys(view, event))
+        if controller.wakes is not None:
+            queue = enqueue(queue, controller.wakes(memory, view, event))
+    if memory is process.memory and queue is process.queue:
+        return process
+    return evolve(process, memory=memory, queue=queue)
+
+
+def due(process: Process, now: int) -> Process:
+    """Enqueue the delayed keys that are due on the process's clock, unless they are muted."""
+    later = process.later
+    if not later or later[0][0] > now:
+        return process
+    keys = tuple(key for when, key in later if when <= now)
+    queue = enqueue(process.queue, (key for key in keys if key not in process.muted))
+    muted = process.muted.difference(keys) if process.muted else process.muted
+    return evolve(process, queue=queue, later=later[len(keys) :], muted=muted)
+
+
+def crashed(controller: Controller, process: Process) -> Process:
+    """Return the process after a crash, which loses its queue, running programs and memory."""
+    candidacy = process.candidacy and started_again(process.candidacy)
+    return Process(process.name, controller.start, up=False, skew=process.skew, candidacy=candidacy)
+
+
+def started(controller: Controller, process: Process) -> Process:
+    """Return the process restarted, with the controller's initial keys enqueued."""
+    return evolve(process, up=True, queue=enqueue(process.queue, controller.first_keys))

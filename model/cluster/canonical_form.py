@@ -1,0 +1,219 @@
+"""Canonical form of the control plane: the part of its state that determines fair rounds.
+
+UIDs, generated names, revisions and counters are reduced to their order. A timestamp is reduced to
+its age, capped at the longest time that any process waits. etcd's history matters only to readers
+that are behind, and the list of past pods only to users.
+
+Two states with the same form behave identically as long as no object is created, which
+:func:`go_on_alike` checks. Otherwise they can occasionally diverge: a generated name ends in a
+number (``web-9`` sorts after ``web-10``), and pod ages are compared in powers of two when choosing
+pods to delete.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable, Mapping, Sequence
+from typing import Any
+
+import attrs
+
+from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.apiserver.watch_cache import Change, Window
+from wavetank.model.canonical import (
+    Form,
+    Treatment,
+    by_occurrence,
+    canonical,
+    counted_from,
+    in_order,
+    left_out,
+    values_of,
+)
+from wavetank.model.cluster.cluster import ControlPlane, Informer
+from wavetank.model.controllers.autoscaling.replicas import WINDOW
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.semantic_types import (
+    Address,
+    Generation,
+    Mark,
+    Moment,
+    ProcessName,
+    Revision,
+    Seconds,
+    Since,
+    Stamp,
+    Steady,
+    Unread,
+    Version,
+    Words,
+)
+
+LONGEST_WAIT = 310
+"""Age in seconds beyond which no controller distinguishes timestamps, unless an object sets a
+longer time. Expectations and unschedulable pods wait for 300.
+"""
+
+DECIDES_NOTHING = (
+    "config",
+    "admission",
+    "mint",
+    "clock",
+    "wishes",
+    "faults",
+    "pods",
+    "etcd",
+    "applied",
+    "sent",
+)
+"""Fields of the control plane that are excluded from its form.
+
+The calm phase neither changes nor consumes them, except the clock, to which all times are made
+relative. The ``full`` model adds the relevant state of a replicated etcd.
+"""
+
+
+def form_of(plane: ControlPlane) -> Form:
+    """Return the canonical form of the control plane."""
+    return canonical(without_the_past(plane), treatments_of(plane))
+
+
+def outline_of(plane: ControlPlane) -> Hashable:
+    """Return a few features that the canonical form determines, mainly the times until timers."""
+    clock = plane.clock
+    return len(plane.store.keys), *(
+        (len(each.queue), len(each.running), *[max(due - clock, 0) for due, _ in each.later])
+        for each in plane.processes.values()
+    )
+
+
+def treatments_of(plane: ControlPlane) -> dict[Any, Treatment]:
+    """Return how the canonical form normalizes each type of value in the control plane."""
+    waited = max((LONGEST_WAIT, *values_of(plane.store.keys, Seconds)))
+    steady = max((0, *values_of(plane.store.keys, Steady)))
+    if plane.objects("HorizontalPodAutoscaler"):
+        steady = max(steady, WINDOW)  # the autoscaler ignores a pod that has just become ready
+    return {
+        Revision: in_order,
+        Version: left_out,
+        Generation: in_order,
+        Stamp: in_order,
+        Moment: counted_from(plane.clock - waited, zero_is_none=False),
+        Since: _known_since(plane.clock - steady),
+        Mark: by_occurrence,
+        Unread: left_out,
+        Words: left_out,
+        Address: by_occurrence,
+        str: without_serials(plane.mint),
+    }
+
+
+def without_the_past(plane: ControlPlane) -> tuple[Any, ...]:
+    """Return the fields of the control plane that determine fair rounds, reduced to what
+    matters.
+    """
+    plane = evolve(plane, store=_store(plane), servers=_servers(plane), informers=_informers(plane))
+    fields = attrs.fields(ControlPlane)
+    return tuple(getattr(plane, f.name) for f in fields if f.name not in DECIDES_NOTHING)
+
+
+def _store(plane: ControlPlane) -> Store:
+    """Return the store with only the history that some API server has yet to receive."""
+    caches = [server.cache for server in plane.servers.values()]
+    read = min((cache.revision for cache in caches if cache is not None), default=0)
+    store = plane.store
+    if read >= store.revision:
+        return evolve(store, history=type(store.history)(), compact_revision=0)
+    return evolve(store, history=type(store.history)(store.events_after(read)))
+
+
+def _servers(plane: ControlPlane) -> Any:
+    """Return the API servers with their windows reduced to events that a watcher has not received.
+
+    Whether a watcher has fallen out of its window is recorded with the watcher.
+    """
+    servers = {}
+    for name, server in plane.servers.items():
+        cache = server.cache
+        handling = {
+            whose: evolve(each, call="w" if each.call else "")
+            for whose, each in server.handling.items()
+        }
+        server = evolve(server, handling=FrozenMap(handling), listing="l" if server.listing else "")
+        if cache is not None:
+            pending: dict[str, tuple[Change, ...]] = {}
+            for stream, watching in plane.informers.items():
+                for process, informer in watching.items():
+                    is_served = plane.connections[process] == name
+                    if not is_served or plane.next_change(process, stream) is None:
+                        continue
+                    changes = cache.pending(stream, informer.position)
+                    pending[stream] = max(pending.get(stream, ()), changes, key=len)
+            windows = FrozenMap({stream: Window(changes) for stream, changes in pending.items()})
+            server = evolve(server, cache=evolve(cache, since=0, windows=windows))
+        servers[name] = server
+    return FrozenMap(servers)
+
+
+def _informers(plane: ControlPlane) -> Any:
+    """Return the informers, with each caught-up one moved to its API server's resourceVersion."""
+
+    def told(informer: Informer, process: ProcessName, stream: str) -> Informer:
+        cache = plane.cache_for(process)
+        watches = plane.is_watching(process, stream)
+        position = informer.position
+        if cache is not None and watches and plane.next_change(process, stream) is None:
+            position = cache.revision
+        return Informer(informer.objects, position, watches)
+
+    return FrozenMap(
+        {
+            stream: FrozenMap({name: told(each, name, stream) for name, each in watching.items()})
+            for stream, watching in plane.informers.items()
+        }
+    )
+
+
+def go_on_alike(one: ControlPlane, two: ControlPlane) -> bool:
+    """Return whether two states with the same form are certain to behave identically.
+
+    ``one`` must be a predecessor of ``two`` in the same run.
+    """
+    return one.mint == two.mint
+
+
+def _known_since(base: int) -> Treatment:
+    """Return a treatment that counts from ``base`` but keeps 0, which also means unknown,
+    distinct.
+    """
+    counted = counted_from(base, zero_is_none=False)
+
+    def treat(values: Sequence[Any]) -> Mapping[Any, Hashable]:
+        offsets = counted(values)
+        return {value: offsets[value] if value else ("none", offsets[value]) for value in values}
+
+    return treat
+
+
+def without_serials(mint: Mint) -> Treatment:
+    """Return a treatment for strings that replaces UIDs and generated names by their rank."""
+    prefixes = "|".join(sorted(map(re.escape, ("uid-", *mint.names)), key=len, reverse=True))
+    serial = re.compile(rf"(?<![^/ ])({prefixes})(\d+)(?![^/ ])")
+
+    def treat(texts: Sequence[Any]) -> Mapping[Any, Hashable]:
+        serials = {text: serial.findall(text) for text in texts}
+        given = {prefix + number: prefix for found in serials.values() for prefix, number in found}
+        rank: dict[str, str] = {}
+        used: dict[str, int] = {}
+        for name in sorted(given):
+            prefix = given[name]
+            used[prefix] = used.get(prefix, 0) + 1
+            rank[name] = f"{prefix}#{used[prefix]}"
+        return {
+            text: serial.sub(lambda found: rank[found[0]], text) if found else text
+            for text, found in serials.items()
+        }
+
+    return treat

@@ -1,0 +1,125 @@
+"""Registry that maps process names to the controllers they run.
+
+Controller functions are kept here, so that the state holds only values. The name of a per-node
+process, such as a kubelet, includes the name of its node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+
+from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.cluster import CLIENTS, KUBECTL
+from wavetank.model.cluster.kubectl import kubectl
+from wavetank.model.evolve import evolve
+from wavetank.model.kubelet.kubelet import kubelet
+from wavetank.model.semantic_types import NodeName, ProcessName
+
+REPLICA = "#"
+"""Separator between a controller's name and the number of its second or later replica."""
+
+KUBELET = "kubelet-"
+"""Prefix of a kubelet's process name. The rest of the name is its node."""
+
+KUBELETS = "kubelet"
+"""The name under which a configuration disables all kubelets."""
+
+
+OnNodes = Mapping[str, Callable[[NodeName], Controller]]
+"""Factories for the controllers that run on each node, by process name prefix."""
+
+NOTHING_ELSE: OnNodes = {}
+
+
+class Cast:
+    """Lookup of the controller for each process. Per-node controllers are created on first use.
+
+    - ``on_request``: controllers that run only in configurations that request them.
+    - ``brought``: kinds of objects that may appear although the initial state has none; None for
+      any kind.
+    - ``on_nodes``: the processes that run on each node besides its kubelet.
+    """
+
+    def __init__(
+        self,
+        controllers: Iterable[Controller],
+        on_request: Iterable[Controller] = (),
+        brought: frozenset[str] | None = frozenset(),
+        on_nodes: OnNodes = NOTHING_ELSE,
+    ) -> None:
+        self._on_nodes = {KUBELET: kubelet, **on_nodes}
+        self.on_request, self.brought = tuple(on_request), brought
+        self.controllers = (*controllers, *self.on_request)
+        self._by_name = {each.name: each for each in (*self.controllers, kubectl())}
+        if len(self._by_name) != len(self.controllers) + 1:
+            raise ValueError(
+                f"two controllers have the same name; names must be unique: {sorted(self._by_name)}"
+            )
+
+    def __getitem__(self, name: ProcessName) -> Controller:
+        """Return the controller that runs as the process ``name``."""
+        found = self._by_name.get(name)
+        if found is None and REPLICA in name:
+            of_component = self._by_name[component_of(name)]
+            found = self._by_name[name] = evolve(of_component, name=name)
+        if found is None:
+            prefix = next((each for each in self._on_nodes if name.startswith(each)), None)
+            if prefix is None:
+                raise KeyError(f"unknown process {name!r}; choose from: {', '.join(self._by_name)}")
+            found = self._by_name[name] = self._on_nodes[prefix](name.removeprefix(prefix))
+        return found
+
+    def of_node(self, node: NodeName) -> tuple[ProcessName, ...]:
+        """Return the names of the processes that run on a node, its kubelet first."""
+        return tuple(ProcessName(prefix + node) for prefix in self._on_nodes)
+
+    def playing(
+        self,
+        names: tuple[str, ...],
+        replicas: int = 1,
+        kinds: Iterable[str] = (),
+        also: tuple[str, ...] = (),
+    ) -> tuple[ProcessName, ...]:
+        """Return the processes to run: the controllers in ``names`` and ``also``, then kubectl.
+
+        If ``names`` is empty, select every controller that has work when objects of ``kinds``
+        exist; an on-request controller is selected only if it handles one of those kinds.
+        ``replicas`` is the number of processes per controller, of which the first has the
+        controller's own name. Raises ``KeyError`` for an unknown controller name.
+        """
+        known = [each.name for each in self.controllers]
+        for name in names:
+            if name not in known:
+                raise KeyError(f"unknown controller {name!r}; choose from: {', '.join(known)}")
+        stock = self.controllers[: len(known) - len(self.on_request)]
+        if not names:
+            present = {*kinds}
+            brought = (c for c in self.on_request if not present.isdisjoint(c.for_kinds))
+            needed = (c for c in stock if not c.for_kinds or self.may_meet(c.for_kinds, kinds))
+            names = tuple(each.name for each in (*needed, *brought))
+        running = [name for name in known if name in names or name in also]
+        others = range(2, replicas + 1)
+        more = [ProcessName(f"{name}{REPLICA}{nth}") for name in running for nth in others]
+        return (*running, *more, KUBECTL)
+
+    def may_meet(self, looked_for: Iterable[str], kinds: Iterable[str]) -> bool:
+        """Return whether an object of one of the kinds in ``looked_for`` can exist.
+
+        ``kinds`` are the kinds that the state contains or that its users may create.
+        """
+        return self.brought is None or not {*kinds, *self.brought}.isdisjoint(looked_for)
+
+
+def brought_by(extra: Iterable[Controller]) -> frozenset[str] | None:
+    """Return the kinds that custom controllers may create, or None (any) if clients are
+    included.
+    """
+    extra = tuple(extra)
+    if any(each.name == CLIENTS for each in extra):
+        return None
+    return frozenset(kind for each in extra for kind in each.kinds)
+
+
+def component_of(process: ProcessName) -> ProcessName:
+    """Return the controller that a process runs, identified by the name of its first replica."""
+    return ProcessName(process.partition(REPLICA)[0])

@@ -1,0 +1,222 @@
+"""Initial state of the control plane: objects stored, nodes registered, all processes running.
+
+The initial objects are created through the API server like any others, so a rejected object is an
+error. Every process has listed the streams that it watches, but has not reconciled anything.
+
+Optional informers (``Controller.may_watch``) exist only where they matter, because each adds lag
+and faults to explore.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
+from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.kinds import store_key_of
+from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Service
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
+from wavetank.model.api.times import parse_time
+from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_server
+from wavetank.model.apiserver.atomic_runner import Handled, handle, to_the_end
+from wavetank.model.apiserver.range_allocator import ADDRESSES, RangeAllocation
+from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.apiserver.server import handler
+from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.client.election_state import Candidacy
+from wavetank.model.client.process import Process
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, Informer
+from wavetank.model.cluster.cluster_import import taken_over
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import Cast, component_of
+from wavetank.model.cluster.processes import crash, start_process
+from wavetank.model.controllers.persistent_volume import BINDER
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.evolve import evolve
+from wavetank.model.faults import Faults
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.static_pods import static_pods
+from wavetank.model.machines.machine import Machine
+from wavetank.model.program import begin
+from wavetank.model.scheduler.scheduler import NAMES, OF_SPREADING
+from wavetank.model.semantic_types import Moment, ProcessName
+
+
+def _ungoverned(
+    store: Store, mint: Mint, obj: KubeObject, now: Moment, server: ApiServer
+) -> tuple[Store, Mint, Response]:
+    """Create an object without admission control."""
+    assert server.cache is not None
+    return to_the_end(store, server.cache, Handled(begin(handler, Create(obj), now), mint))
+
+
+def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPlane:
+    """Return the initial state, with its clocks at ``begins`` unless the configuration sets a time.
+
+    Raises ``ValueError`` if the API server rejects an object.
+    """
+    begins = parse_time(config.begins) or begins
+    if config.running is not None:
+        return taken_over(cast, config, begins)
+    store, mint = Store(), Mint()
+    leases = [_lease(node) for node in config.nodes]
+    server = start_api_server(ApiServer("api-1"), store)
+    objects: tuple[KubeObject, ...] = (*config.nodes, *leases, *config.objects)
+    for obj in _as_created(objects, config, begins):
+        before = store, mint
+        store, mint, response = handle(store, mint, Create(obj), begins, server.cache)
+        may_be_mutated = response.code == 422 and isinstance(obj, Pod)  # by a LimitRange
+        if response.code == 403 or may_be_mutated:  # assume it predates the policy
+            store, mint, response = _ungoverned(*before, obj, begins, server)
+        server = follow(server, store, config.watch_window)
+        if not response.ok:
+            raise ValueError(f"{obj.kind} {key_of(obj)}: {response.reason}: {response.message}")
+    if config.gives_addresses:
+        addresses = RangeAllocation(ObjectMeta(ADDRESSES["IPv4"], ""))
+        store = store.put(store_key_of(addresses), addresses)
+    store = store.compact(store.revision)
+    names = [f"api-{number + 1}" for number in range(config.api_servers + config.spare_api_servers)]
+    plane = ControlPlane(
+        config=config,
+        store=store,
+        servers=FrozenMap({name: start_api_server(ApiServer(name), store) for name in names}),
+        connections=FrozenMap(),
+        processes=FrozenMap(),
+        informers=FrozenMap(),
+        streams=(),
+        names=(),
+        nodes=(),
+        pods=tuple(key_of(obj) for obj in config.objects if isinstance(obj, Pod)),
+        mint=mint,
+        clock=begins,
+        user_operations_left=config.wishes,
+        faults=Faults(config.faults),
+    )
+    kinds = {obj.kind for obj in (*config.objects, *config.edits)}
+    further = (*NAMES[1 : len(config.schedulers)], *config.extra_controllers)
+    for name in cast.playing(config.controllers, config.controller_replicas, kinds, further):
+        if component_of(name) not in config.disabled_controllers:
+            plane = _add_process(plane, cast, name, kinds)
+    for node in config.nodes:
+        plane = add_node(plane, cast, node)
+    return plane
+
+
+def _as_created(
+    objects: tuple[KubeObject, ...], config: KubeConfig, now: Moment
+) -> tuple[KubeObject, ...]:
+    """Give the objects that have edits the record that lets a later apply remove their fields."""
+    if config.apply_with == "update":
+        return objects
+    from wavetank.model.cluster.kubectl_apply import as_applied
+
+    edited = {(obj.kind, key_of(obj)) for obj in config.edits}
+    return tuple(
+        as_applied(obj, config.apply_with, now) if (obj.kind, key_of(obj)) in edited else obj
+        for obj in objects
+    )
+
+
+def _lease(node: Node) -> Lease:
+    name = node.metadata.name
+    return Lease(ObjectMeta(name=name, namespace=NODE_LEASES), LeaseSpec(name))
+
+
+def add_node(plane: ControlPlane, cast: Cast, node: Node) -> ControlPlane:
+    """Power on a node's machine and start its per-node processes."""
+    name = node.metadata.name
+    config = plane.config
+    machine = Machine(
+        node,
+        config.bad_images,
+        behaviours=config.behaviours,
+        missing_images=config.missing_images,
+        granted=config.granted,
+        attaches=binds_claims(config),
+        static=tuple(static_pods(config.static_pods, name)) if config.static_pods else (),
+    )
+    plane = evolve(plane, nodes=(*plane.nodes, name), machines=plane.machines.set(name, machine))
+    for process in cast.of_node(name):
+        plane = _add_process(plane, cast, process)
+    return plane
+
+
+def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: str) -> bool:
+    """Return whether an optional stream matters in this configuration, and so needs informers."""
+    if stream in OF_VOLUMES:
+        return binds_claims(config)
+    if stream in DEVICE_KINDS:
+        return config.counts_devices or any(kind in DEVICE_KINDS for kind in kinds)
+    if stream in NAMESPACED_STORED_KINDS:  # only the namespace controller needs them
+        return config.counts_devices or stream in kinds
+    if stream in OF_SPREADING:
+        return bool(config.schedulers)
+    if stream == "Namespace" and any(each.kind == stream for each in config.patches):
+        return True
+    if stream == Node.kind and any(e.mentions("trafficDistribution") for e in config.patches):
+        return True
+    if stream == "Namespace":
+        return cast.brought is None or any(map(_is_labelled, (*config.objects, *config.edits)))
+    if stream == "CSINode":
+        return binds_claims(config) and cast.may_meet((stream,), kinds)
+    if stream == Node.kind:
+        return config.complete or any(map(_stays_near, (*config.objects, *config.edits)))
+    return cast.may_meet((stream,), kinds)
+
+
+OF_VOLUMES = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.kind)
+
+
+def _stays_near(obj: KubeObject) -> bool:
+    """Return whether the object is a Service that sets ``trafficDistribution``."""
+    return isinstance(obj, Service) and bool(obj.spec.rest.get("trafficDistribution"))
+
+
+def _is_labelled(obj: KubeObject) -> bool:
+    """Return whether the object is a Namespace with a label other than its name."""
+    return obj.kind == "Namespace" and bool(
+        obj.metadata.labels.discard("kubernetes.io/metadata.name")
+    )
+
+
+def binds_claims(config: KubeConfig) -> bool:
+    """Return whether claims get bound: the cluster is complete, or starts with a binder's kind."""
+    return config.complete or not {obj.kind for obj in config.objects}.isdisjoint(BINDER.for_kinds)
+
+
+def _add_process(
+    plane: ControlPlane, cast: Cast, name: ProcessName, kinds: Iterable[str] = ()
+) -> ControlPlane:
+    """Add and start a process, with an informer for each stream that it watches.
+
+    ``kinds`` are the kinds that the state contains or that its users may create. Processes are
+    assigned round-robin to the API servers, excluding those reserved for external clients.
+    """
+    controller = cast[name]
+    informers = plane.informers
+    may_come = (e for e in controller.may_watch if _is_looked_at(plane.config, cast, kinds, e))
+    streams = (*controller.watches, *may_come)
+    for stream in streams:
+        watching = informers.get(stream, FrozenMap())
+        informers = informers.set(stream, watching.set(name, Informer(connected=False)))
+    servers = tuple(plane.servers)[: plane.config.api_servers]
+    elects = plane.config.controller_replicas > 1 and not controller.node and name != KUBECTL
+    candidacy = Candidacy(component_of(name), name) if elects else None
+    connected_to = servers[len(plane.names) % len(servers)]
+    plane = evolve(
+        plane,
+        connections=plane.connections.set(name, connected_to),
+        processes=plane.processes.set(name, Process(name, controller.start, candidacy=candidacy)),
+        informers=informers,
+        streams=(*plane.streams, *(f"{name}/{stream}" for stream in streams)),
+        names=(*plane.names, name),
+    )
+    try:
+        return start_process(plane, controller)
+    except Exception:
+        # An event handler raised. The restart raises again, in a step that a trace can record.
+        return crash(plane, controller)

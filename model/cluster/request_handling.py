@@ -1,0 +1,118 @@
+"""Execution of a program's request by its API server, one write at a time.
+
+With a replicated etcd, the handler is started and its responses arrive later (``over_etcd.py``).
+With the atomic store, each step runs the handler up to its next write. When the handler finishes,
+the response either reaches the program in the same step or stays in flight. Any other action can
+occur between two writes of one request. A handler is dropped if its server or its client crashes.
+"""
+
+from __future__ import annotations
+
+from itertools import count
+
+from wavetank.model.apiserver.api_server import Handling
+from wavetank.model.apiserver.atomic_runner import Handled, Running, to_next_write
+from wavetank.model.apiserver.requests import Response
+from wavetank.model.apiserver.server import begun
+from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.commit import moved_on
+from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.processes import crash, hear, reply
+from wavetank.model.evolve import evolve
+from wavetank.model.interface import Transition
+from wavetank.model.program import Finished, begin
+from wavetank.model.semantic_types import ProcessName
+
+Moved = Transition[ControlPlane]
+
+GONE = Response(503, "ServiceUnavailable", "the API server is gone")
+"""The response when a client's API server is down, or crashed while handling the request."""
+
+
+def with_handling(
+    plane: ControlPlane, process: ProcessName, number: int, handling: Handling | None
+) -> ControlPlane:
+    """Record the handler that the process's API server runs for program ``number``; None for
+    none.
+    """
+    server = plane.server_of(process)
+    whose, in_hand = (process, number), server.handling
+    in_hand = in_hand.discard(whose) if handling is None else in_hand.set(whose, handling)
+    if in_hand is server.handling:
+        return plane
+    return plane.with_api_server(evolve(server, handling=in_hand))
+
+
+def abandon(plane: ControlPlane, process: ProcessName, number: int) -> ControlPlane:
+    """Detach a program from its request, which the API server continues to handle.
+
+    The handler moves to a negative number, which no program has, so its response is not delivered.
+    """
+    server = plane.server_of(process)
+    handling = server.handling.get((process, number))
+    if handling is None:
+        return plane
+    free = next(n for n in count(-1, -1) if (process, n) not in server.handling)
+    in_hand = server.handling.discard((process, number)).set((process, free), handling)
+    return plane.with_api_server(evolve(server, handling=in_hand))
+
+
+def end_process(cast: Cast, plane: ControlPlane, process: ProcessName) -> ControlPlane:
+    """Terminate a process and drop the handlers of its pending requests."""
+    for number in plane.processes[process].running:
+        plane = with_handling(plane, process, number, None)
+    return crash(plane, cast[process])
+
+
+def handler_of(plane: ControlPlane, process: ProcessName, number: int) -> Running:
+    """Return the handler of a program's request: the one in progress, or else a new one."""
+    server = plane.server_of(process)
+    handling = server.handling.get((process, number))
+    if handling is not None and plane.etcd is None:
+        return handling.waiting
+    assert server.cache is not None
+    program = plane.processes[process].running[number]
+    request = program.request
+    if plane.config.real_components:
+        from wavetank.model.apiserver import forwarding, http  # rarely needed
+
+        if isinstance(program.key, http.HttpRequest):
+            admission = plane.admission or forwarding.ADMISSION
+            return begin(forwarding.forwarded_handler, program.key, plane.clock, admission)
+    if plane.admission is not None:
+        from wavetank.model.apiserver.complete_cluster import (
+            begun_in_complete_cluster,  # rarely needed
+        )
+
+        now, cache = plane.clock, server.cache
+        if running := begun_in_complete_cluster(request, now, cache, plane.admission, process):
+            return running
+    is_upgraded = server.name in plane.config.upgraded_api_servers
+    return begun(request, plane.clock, server.cache, is_upgraded)
+
+
+def send(plane: ControlPlane, controller: Controller, number: int, answered: bool = True) -> Moved:
+    """Run the handler of a program's request up to its next write, or to completion.
+
+    An API server that is down refuses the connection. ``answered`` says whether a response reaches
+    the program in the same step; with a replicated etcd it never does.
+    """
+    name = controller.name
+    server = plane.server_of(name)
+    if server.cache is None:
+        return hear(plane, controller, number, GONE)
+    request = plane.processes[name].running[number].request
+    handled = Handled(handler_of(plane, name, number), plane.mint)
+    if plane.etcd is not None:
+        from wavetank.model.cluster.replicated_etcd import ask_etcd
+
+        return ask_etcd(plane, name, number, handled)
+    store, handled = to_next_write(plane.store, server.cache, handled)
+    plane, seen = moved_on(plane, store, name, request)
+    if handled.mint is not plane.mint:
+        plane = evolve(plane, mint=handled.mint)
+    if isinstance(handled.running, Finished):
+        plane = with_handling(plane, name, number, None)
+        return reply(plane, controller, number, handled.running.result, seen, answered)
+    return Transition(with_handling(plane, name, number, Handling(request, handled.running)), seen)

@@ -1,0 +1,248 @@
+"""EndpointSlice controller: lists each Service's pods in slices of up to 100 endpoints.
+
+Models ``pkg/controller/endpointslice`` and ``staging/src/k8s.io/endpointslice``. Assignment of
+endpoints to slices is in ``slicing.py``, and topology hints are in ``hints.py``.
+
+The controller reads only from its caches, and skips a Service until they reflect its last writes
+for it. The garbage collector deletes the slices of a deleted Service. Only one address family is
+modelled.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.service import (
+    SERVICE_NAME_LABEL,
+    Endpoint,
+    EndpointConditions,
+    EndpointPort,
+    EndpointSlice,
+    ObjectReference,
+    Service,
+    ServicePort,
+)
+from wavetank.model.apiserver.requests import Create, Request, Response
+from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling, again_after, has_failed
+from wavetank.model.client.view import View
+from wavetank.model.controllers.endpoint_slice_packing import Ports, is_placeholder, sliced
+from wavetank.model.controllers.topology_hints import with_hints
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.program import program
+from wavetank.model.semantic_types import ProcessName
+
+MANAGED_BY_LABEL = "endpointslice.kubernetes.io/managed-by"
+MANAGER = "endpointslice-controller.k8s.io"
+"""Value of the managed-by label. Each controller touches only the slices with its own value."""
+
+NO_NODES: Mapping[str, Node] = FrozenMap()
+
+HEADLESS_LABEL = "service.kubernetes.io/headless"
+
+LostSlices = frozenset[tuple[str, str]] | None
+"""The controller's memory: pairs of a Service's key and the UID of a slice that it has lost."""
+
+
+def selected(service: Service, pod: Pod) -> bool:
+    """Return whether the Service selects the pod. A Service without a selector selects none."""
+    wanted = service.spec.selector
+    return (
+        bool(wanted)
+        and service.metadata.namespace == pod.metadata.namespace
+        and wanted.items() <= pod.metadata.labels.items()
+    )
+
+
+def endpoint_of(service: Service, pod: Pod) -> Endpoint | None:
+    """Return the pod's endpoint, or None if the pod has no IP or is terminal."""
+    if not pod.status.pod_ip or is_terminal(pod):
+        return None
+    serving, terminating = pod.status.ready, is_deleting(pod)
+    ready = service.spec.publish_not_ready_addresses or (serving and not terminating)
+    return Endpoint(
+        (pod.status.pod_ip,),
+        EndpointConditions(ready, serving, terminating),
+        ObjectReference(pod.kind, pod.metadata.namespace, pod.metadata.name, pod.metadata.uid),
+        pod.spec.node_name,
+        rest=_called(service, pod),
+    )
+
+
+def _called(service: Service, pod: Pod) -> Rest:
+    """Return the endpoint's hostname field, if the pod has one in this Service (StatefulSets)."""
+    fields = pod.spec.rest
+    if fields.get("hostname") and fields.get("subdomain") == service.metadata.name:
+        return NOTHING.set("hostname", fields["hostname"])
+    return NOTHING
+
+
+def port_of(port: ServicePort, pod: Pod) -> int | None:
+    """Resolve a Service port's targetPort on the pod; None if it has no port of that name.
+
+    A named port can resolve to different numbers on different pods.
+    """
+    target = port.target_port or port.port
+    if isinstance(target, int):
+        return target
+    sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
+    for container in (*pod.spec.containers, *sidecars):
+        for each in container.ports:
+            if each.name == target and each.protocol == port.protocol:
+                return each.container_port
+    return None
+
+
+def ports_of(service: Service, pod: Pod) -> Ports:
+    """Return the Service's ports as resolved on the pod."""
+    resolved = ((port, port_of(port, pod)) for port in service.spec.ports)
+    return tuple(
+        EndpointPort(port.name, number, port.protocol, _spoken(port))
+        for port, number in resolved
+        if number is not None
+    )
+
+
+def _spoken(port: ServicePort) -> Rest:
+    protocol = port.rest.get("appProtocol")
+    return NOTHING.set("appProtocol", protocol) if protocol else NOTHING
+
+
+def endpoints_of(
+    service: Service, pods: Iterable[Pod], nodes: Mapping[str, Node] = NO_NODES
+) -> Mapping[Ports, tuple[Endpoint, ...]]:
+    """Return the Service's endpoints among the pods, grouped by their resolved ports.
+
+    ``nodes`` maps names to nodes, and supplies the endpoints' zones.
+    """
+    by_ports: dict[Ports, tuple[Endpoint, ...]] = {}
+    for pod in pods:
+        endpoint = endpoint_of(service, pod) if selected(service, pod) else None
+        if endpoint is not None:
+            ports = ports_of(service, pod)
+            endpoint = with_hints(endpoint, service, nodes)
+            by_ports[ports] = (*by_ports.get(ports, ()), endpoint)
+    return by_ports
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """Sync one Service's EndpointSlices with its pods."""
+    service = view.get(Service, key)
+    if service is None or not service.spec.selector or service.spec.type == "ExternalName":
+        return None
+    if any(each == key for each, _ in (yield Recall()) or ()):
+        return Reconciled(note="a tracked EndpointSlice is missing, so the cache counts as stale")
+    namespace = service.metadata.namespace
+    existing = [each for each in view.list(EndpointSlice, namespace) if key_of_service(each) == key]
+    existing = [each for each in existing if not is_deleting(each)]
+    owned = [each for each in existing if is_owned(each, service)]
+    nodes = view.list(Node) if Node.kind in view.kinds else ()
+    by_name = {each.metadata.name: each for each in nodes}
+    wanted = endpoints_of(service, view.list(Pod, namespace), by_name)
+    if not wanted and is_placeholder(existing, empty_slice(service)):
+        owned = existing
+    plan = sliced(owned, wanted, empty_slice(service), view.flag("max-endpoints-per-slice"))
+    creates = () if is_deleting(service) else plan.creates
+    foreign = [each for each in existing if each not in owned]
+    writes: list[Request] = [Create(each) for each in creates]
+    writes.extend(view.update(each) for each in plan.updates)
+    writes.extend(view.delete(each) for each in (*plan.deletes, *foreign))
+    for write in writes:
+        response: Response = yield write
+        if has_failed(response):
+            return again_after(response)
+    return Reconciled()
+
+
+def is_owned(each: EndpointSlice, service: Service) -> bool:
+    """Return whether this Service owns the slice, rather than a deleted one of the same name."""
+    owner = controller_of(each)
+    return owner is not None and owner.uid == service.metadata.uid
+
+
+def key_of_service(each: EndpointSlice) -> str:
+    """Return the key of the slice's Service, or "" if another controller manages the slice."""
+    labels = each.metadata.labels
+    name = labels.get(SERVICE_NAME_LABEL, "") if labels.get(MANAGED_BY_LABEL) == MANAGER else ""
+    return f"{each.metadata.namespace}/{name}" if name else ""
+
+
+def labels_of(service: Service) -> FrozenMap[str, str]:
+    """Return the labels inherited from the Service, with the headless label if it applies."""
+    labels = service.metadata.labels.discard(HEADLESS_LABEL)
+    return labels.set(HEADLESS_LABEL, "") if service.spec.cluster_ip == "None" else labels
+
+
+def empty_slice(service: Service) -> EndpointSlice:
+    """Build an empty EndpointSlice for the Service; the API server generates its name."""
+    meta = service.metadata
+    labels = labels_of(service).set(SERVICE_NAME_LABEL, meta.name).set(MANAGED_BY_LABEL, MANAGER)
+    return EndpointSlice(
+        ObjectMeta(
+            namespace=meta.namespace,
+            generate_name=f"{meta.name}-",
+            labels=FrozenMap(labels),
+            owner_references=(owner_of(service),),
+        )
+    )
+
+
+def _observe(lost: LostSlices, event: WatchEvent) -> LostSlices:
+    """Remember each slice that its labels take from its Service, until they give it back.
+
+    The tracker still expects that slice, so ``StaleSlices`` fails every sync (anomaly J20). It
+    tracks the slices that it has written; here, that is assumed of any with a generated name.
+    """
+    obj, old, pairs = event.obj, event.old, lost or frozenset()
+    if event.kind == Service.kind and event.type == "DELETED":
+        return frozenset(each for each in pairs if each[0] != event.key) or None
+    if event.kind != EndpointSlice.kind or old is None or not old.metadata.generate_name:
+        return lost
+    was, now = key_of_service(old), key_of_service(obj)
+    if was == now:
+        return lost
+    pairs -= {(now, obj.metadata.uid)}
+    return (pairs | {(was, old.metadata.uid)} if was else pairs) or None
+
+
+def _has_only_ended(old: Pod, pod: Pod) -> bool:
+    """Return whether a pod became terminal, unnoticed by ``podEndpointsChanged`` (anomaly J23)."""
+    if not is_terminal(pod) or is_terminal(old) or is_deleting(pod) or is_deleting(old):
+        return False
+    was, now = ((e.status.ready, e.status.pod_ip, e.metadata.labels) for e in (old, pod))
+    return was == now and bool(pod.status.pod_ip)
+
+
+def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+    if event.kind == Service.kind:
+        return (event.key,)
+    if event.kind == EndpointSlice.kind:
+        keys = (key_of_service(each) for each in (event.obj, event.old) if each is not None)
+        return tuple(dict.fromkeys(filter(None, keys)))  # a user may have changed its labels
+    if event.kind == Node.kind:  # upstream retries a sync until its pods' nodes are cached
+        return tuple(map(key_of, view.list(Service))) if event.type == "ADDED" else ()
+    pod, old = event.obj, event.old or event.obj
+    if event.type == "MODIFIED" and _has_only_ended(old, pod):
+        return ()
+    return tuple(
+        key_of(service)
+        for service in view.list(Service, pod.metadata.namespace)
+        if selected(service, pod) or selected(service, old)
+    )
+
+
+ENDPOINTS = Controller(
+    name=ProcessName("endpointslice-controller"),
+    watches=("Service", "EndpointSlice", "Pod"),
+    reconcile=reconcile,
+    keys=_keys,
+    observe=_observe,
+    tracks_its_writes=True,
+    may_watch=(Node.kind,),
+)

@@ -1,0 +1,119 @@
+"""Pod garbage collector: deletes pods that no other component will remove.
+
+Models ``pkg/controller/podgc/gc_controller.go``. It runs every 20 seconds, marks non-terminal pods
+Failed, and force-deletes them. Once a node has been missing from the cache for 40 seconds, the API
+server is queried to confirm that it is gone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, PodStatus, is_terminal
+from wavetank.model.apiserver.requests import Delete, Get, Response
+from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.effects import Ask, Recall, Reconciled, Reconciling, Remember
+from wavetank.model.client.view import View
+from wavetank.model.controllers.first_observed import Noticed
+from wavetank.model.controllers.taint_eviction import as_target
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.program import Program, program
+from wavetank.model.semantic_types import NodeName, ProcessName
+
+SWEEP = "sweep"
+SWEEP_SECONDS = 20
+
+QUARANTINE_SECONDS = 40
+"""Seconds that a node must be missing before its pods are collected."""
+
+OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+"""Taint that declares that a node is shut down and will stay down."""
+
+Missing = FrozenMap[NodeName, Noticed]
+"""Missing nodes that still have pods bound to them, and since when."""
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """Delete excess terminated pods, stuck terminating pods and pods on deleted nodes."""
+    pods, now = view.list(Pod), view.now
+    node_names = {pod.spec.node_name for pod in pods if pod.spec.node_name}
+    known: Missing = yield Recall()
+    missing = FrozenMap(
+        {
+            name: known.get(name, Noticed(now))
+            for name in sorted(node_names)
+            if view.get(Node, name) is None
+        }
+    )
+    yield Remember(missing)
+    gone = set()
+    for name, since in missing.items():
+        if now - since.at >= QUARANTINE_SECONDS:
+            live: Response = yield Get(Node.kind, name)
+            if live.code == 404:
+                gone.add(name)
+    garbage = [*surplus(pods, view.flag("terminated-pod-gc-threshold")), *_stuck(view, pods)]
+    garbage.extend(pod for pod in pods if pod.spec.node_name in gone)
+    for pod in dict.fromkeys(garbage):
+        is_orphaned = pod.spec.node_name in gone
+        yield from remove(
+            view, pod, as_target(pod.status, "DeletionByPodGC", now) if is_orphaned else pod.status
+        )
+    return Reconciled(SWEEP_SECONDS)
+
+
+def surplus(pods: tuple[Pod, ...], most: int) -> list[Pod]:
+    """Return the terminated pods in excess of ``most``: evicted pods first, then the oldest."""
+    ended = [pod for pod in pods if is_terminal(pod)]
+    ended.sort(
+        key=lambda pod: (
+            pod.status.reason != "Evicted",
+            pod.metadata.creation_timestamp,
+            pod.metadata.name,
+        )
+    )
+    return ended[: max(0, len(ended) - most)]
+
+
+def _stuck(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
+    """Yield the terminating pods that are unscheduled or on a not-ready, out-of-service node."""
+    for pod in pods:
+        if not is_deleting(pod):
+            continue
+        node = view.get(Node, pod.spec.node_name)
+        taints = () if node is None or node.status.ready == "True" else node.spec.taints
+        if not pod.spec.node_name or any(taint.key == OUT_OF_SERVICE for taint in taints):
+            yield pod
+
+
+def remove(view: View, pod: Pod, status: PodStatus) -> Program[Ask, Response, None]:
+    """Mark a non-terminal pod Failed, using ``status``, then force-delete it.
+
+    The real controller patches, which preserves changes that it has not seen. Here such a write
+    fails with a conflict.
+    """
+    if not is_terminal(pod):
+        if generation := pod.metadata.generation:
+            status = evolve(status, rest=status.rest.set("observedGeneration", generation))
+        response = yield view.update_status(evolve(pod, status=evolve(status, phase="Failed")))
+        if not response.ok:
+            return
+    yield Delete(Pod.kind, key_of(pod), grace_period_seconds=0)
+
+
+def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+    return ()
+
+
+POD_GARBAGE_COLLECTOR = Controller(
+    name=ProcessName("pod-garbage-collector"),
+    watches=(Pod.kind, Node.kind),
+    reconcile=reconcile,
+    keys=_keys,
+    start=FrozenMap(),
+    first_keys=(SWEEP,),
+)

@@ -1,0 +1,55 @@
+"""Read-only client whose responses are checked against the API's GET and LIST guarantees.
+
+It never writes, so it does not affect any other process. It runs only if the configuration lists it
+in ``controllers``.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Get, List, Response
+from wavetank.model.client.controller import Controller
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
+from wavetank.model.client.view import View
+from wavetank.model.program import program
+from wavetank.model.semantic_types import ProcessName, Revision
+
+PODS = "pods"
+"""The only work queue key; it stands for all pods."""
+
+AGAIN = 10
+"""Resync period, in seconds."""
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """List pods with a consistent read, then issue one of the other reads, in rotation."""
+    turn, known = yield Recall()
+    newest: Response = yield List(Pod.kind)
+    if newest.ok:
+        known = newest.resource_version
+    yield _ways(view, known)[turn]
+    yield Remember(((turn + 1) % 4, known))
+    return Reconciled(AGAIN, f"listed Pods at resourceVersion {known}")
+
+
+def _ways(view: View, known: Revision) -> tuple[Get | List, ...]:
+    """Return the alternative read requests; ``known`` is a resourceVersion that has existed."""
+    pods = view.list(Pod)
+    return (
+        Get(Pod.kind, key_of(pods[0]) if pods else "default/nobody"),
+        List(Pod.kind, resource_version=0),
+        List(Pod.kind, resource_version=known),
+        List(Pod.kind, resource_version=known, exact=True),
+    )
+
+
+READER = Controller(
+    name=ProcessName("reader"),
+    watches=(Pod.kind,),
+    reconcile=reconcile,
+    keys=lambda view, event: (PODS,),
+    start=(0, 0),
+    first_keys=(PODS,),
+)

@@ -1,0 +1,44 @@
+"""EndpointSlice topology hints for Services that set ``trafficDistribution``.
+
+Models ``staging/src/k8s.io/endpointslice/trafficdist``. Only the ready endpoints of such a Service
+get zone and node hints. Endpoints report their zone only if the configuration has such a Service.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from wavetank.model.api.json_mapping import Rest, freeze
+from wavetank.model.api.node import Node
+from wavetank.model.api.service import Endpoint, Service
+from wavetank.model.evolve import evolve
+
+ZONE = "topology.kubernetes.io/zone"
+
+SAME_NODE = "PreferSameNode"
+SAME_ZONE = frozenset({"PreferClose", "PreferSameZone", SAME_NODE})
+"""``trafficDistribution`` values that keep traffic in its zone if that has an endpoint."""
+
+
+def with_hints(endpoint: Endpoint, service: Service, nodes: Mapping[str, Node]) -> Endpoint:
+    """Return the endpoint with its zone, and with hints if the Service requests them.
+
+    ``nodes`` maps names to nodes, and is empty if nodes are not watched.
+    """
+    node = nodes.get(endpoint.node_name)
+    if node is None:
+        return endpoint
+    zone, distribution = (
+        node.metadata.labels.get(ZONE),
+        service.spec.rest.get("trafficDistribution"),
+    )
+    hints = {}
+    if zone and distribution in SAME_ZONE:
+        hints["forZones"] = [{"name": zone}]
+    if distribution == SAME_NODE:
+        hints["forNodes"] = [{"name": str(endpoint.node_name)}]
+    fields: dict[str, Any] = {"zone": zone} if zone else {}
+    if hints and endpoint.conditions.ready:
+        fields["hints"] = hints
+    return evolve(endpoint, rest=Rest({**endpoint.rest, **freeze(fields)}))

@@ -1,0 +1,176 @@
+"""Graceful pod termination: preStop hooks, SIGTERM and SIGKILL, with sidecars stopped last.
+
+Models ``killPodWithSyncResult`` and ``terminationOrdering`` (pkg/kubelet/kuberuntime). The grace
+period starts when deletion is requested and includes the hooks. A container is signalled when its
+preStop hook finishes. A sidecar also waits until the containers after it have stopped. If the
+containers' behaviour is unknown, they all stop at once. The terminal status is reported, and the
+Pod object deleted, only when no container is running.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.apiserver.requests import Delete, Get, Response, UpdateStatus
+from wavetank.model.client.effects import Ask, Reconciled
+from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
+from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
+from wavetank.model.kubelet.probe_manager import note_verdicts, until_probes_turn
+from wavetank.model.kubelet.starting import container_named, taken_on
+from wavetank.model.kubelet.static_pods import has_no_mirror, told
+from wavetank.model.kubelet.status import at_its_end, has_done_its_work, last_status, still_runs
+from wavetank.model.kubelet.status_manager import gates_of, report, with_gates
+from wavetank.model.machines.commands import Inspect, KillPod, Note, StopContainer, StopPod
+from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.container_timeline import LEFT_AFTER_HOOK
+from wavetank.model.machines.machine import Machine, Sandbox
+from wavetank.model.program import Program
+
+
+def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled | None]:
+    """Terminate a deleted pod gracefully by the deadline ``until``, then delete its object.
+
+    If the pod has finalizers, its terminal status is written first.
+    """
+    uid, deletion_grace = pod.metadata.uid, pod.metadata.deletion_grace_period_seconds
+    grace = pod.spec.termination_grace_period_seconds if deletion_grace is None else deletion_grace
+    machine: Machine = yield Inspect()
+    sandbox = machine.pods.get(uid)
+    needs_status = bool(pod.metadata.finalizers)
+    if sandbox is not None and not sandbox.containers:  # rejected, and already reported
+        yield KillPod(uid)
+        sandbox = None
+    if sandbox is not None:
+        stopped = yield from stop(pod, sandbox, until - grace, grace, view.now)
+        if isinstance(stopped, Reconciled):
+            return stopped
+        sandbox = stopped
+    elif needs_status:  # it may be reported already, with the cache lagging
+        live: Response = yield Get(Pod.kind, key_of(pod))
+        if not live.ok:
+            return None
+        needs_status = live.obj.metadata.uid == uid and not is_terminal(live.obj)
+        pod = evolve(pod, status=live.obj.status)
+    if needs_status:
+        status = last_status(pod, sandbox or taken_on(machine, pod, view.now), view.now)
+        written: Response = yield UpdateStatus(evolve(pod, status=status))
+        if written.code >= 500:  # retry, because the removal may cause no further event
+            return None
+    yield removal(pod)
+    return None
+
+
+def removal(pod: Pod) -> Delete:
+    """Return the request that force-deletes the Pod object, with a UID precondition."""
+    return Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid, grace_period_seconds=0)
+
+
+def seconds_left(pod: Pod, sandbox: Sandbox, now: int) -> int | None:
+    """Return the seconds left of the pod's ``activeDeadlineSeconds``, or None if it has none."""
+    deadline: int | None = pod.spec.rest.get("activeDeadlineSeconds")
+    return None if deadline is None else sandbox.start_time + deadline - now
+
+
+def with_its_end(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
+    """Return the sandbox marked as stopping if only sidecars remain or its deadline has passed."""
+    if has_done_its_work(pod, sandbox):
+        if still_runs(sandbox):
+            return evolve(sandbox, stops_since=now)
+        runs = (  # a sidecar in backoff is not restarted
+            evolve(run, state="ended") if run.finished_at is not None else run
+            for run in sandbox.containers
+        )
+        return evolve(sandbox, containers=tuple(runs))
+    left = seconds_left(pod, sandbox, now)
+    if left is None or left > 0:
+        return sandbox
+    since = now if sandbox.ready else sandbox.ready_since
+    return evolve(sandbox, stops_since=now, overdue=True, ready_since=since)
+
+
+def without_unfounded_stop(pod: Pod, sandbox: Sandbox) -> Sandbox:
+    """Return the sandbox running again if it is stopping for a reason that the pod does not show.
+
+    A restarted kubelet may list a version of the pod that predates its deletion or its deadline.
+    Containers that have been signalled still exit, and follow the restart policy.
+    """
+    if sandbox.stops_since is None:
+        is_unfounded = sandbox.state == "stopping"
+    else:
+        left = seconds_left(pod, sandbox, sandbox.stops_since)
+        is_unfounded = sandbox.overdue and sandbox.state != "stopped" and (left is None or left > 0)
+    if not is_unfounded:
+        return sandbox
+    return evolve(sandbox, state="running", stops_since=None, overdue=False)
+
+
+def wind_down(
+    pod: Pod, sandbox: Sandbox, since: int, now: int
+) -> Program[Ask, Any, Reconciled | None]:
+    """Stop a pod that has not been deleted, and report its terminal status.
+
+    The result is also recorded on the machine, in case the cache is stale.
+    """
+    stopped = yield from stop(pod, sandbox, since, pod.spec.termination_grace_period_seconds, now)
+    if isinstance(stopped, Reconciled):
+        return stopped
+    yield Note(at_its_end(stopped, now))
+    if not is_terminal(pod) and not has_no_mirror(pod):  # a static pod gets here on every sync
+        yield UpdateStatus(told(evolve(pod, status=last_status(pod, stopped, now))))
+    return None
+
+
+def stop(
+    pod: Pod, sandbox: Sandbox, since: int, grace: int, now: int
+) -> Program[Ask, Any, Reconciled | Sandbox]:
+    """Advance a pod's shutdown, whose grace period of ``grace`` seconds started at ``since``.
+
+    Return the requeue delay while the shutdown is in progress. When it is over, return the sandbox
+    as it was before its removal.
+    """
+    uid, hook = sandbox.uid, min(longest_pre_stop(pod, sandbox), grace)
+    deadline = since + (max(grace, hook + LEFT_AFTER_HOOK) if hook else grace)
+    if now < deadline and sandbox.is_known:
+        yield StopPod(uid)
+        for _ in sandbox.containers:  # a container may stop immediately, unblocking the next
+            for run in next_to_stop(sandbox):
+                begins = since if run.stage == "sidecar" else now
+                ends = min(begins + _pre_stop(pod, run), since + grace)
+                yield StopContainer(uid, run.name, max(0, ends - now), deadline - now, now)
+            sandbox = (yield Inspect()).pods[uid]
+    if now >= deadline or sandbox.state == "stopped":
+        yield KillPod(uid, "the grace period expired")
+        return sandbox
+    if sandbox.overdue and has_done_its_work(pod, sandbox) and not still_runs(sandbox):
+        return sandbox  # it fails with DeadlineExceeded, whatever its exit codes are
+    if now < since + hook:
+        deadline = since + hook
+    else:
+        yield StopPod(uid)
+    sandbox = yield from note_verdicts(pod, (yield Inspect()).pods[uid], now)
+    if gates_of(pod):
+        sandbox = with_gates(pod, sandbox, (yield Inspect()).granted, now)
+        yield Note(sandbox)
+    is_probed = any(container_named(pod, run.name).readiness_probe for run in sandbox.containers)
+    # For a deleted pod with known behaviour, only readiness probes cause interim reports.
+    if is_probed or not (sandbox.is_known and is_deleting(pod)):
+        yield from report(pod, sandbox)
+    return Reconciled(min((deadline - now, *until_probes_turn(pod, sandbox, now))))
+
+
+def _pre_stop(pod: Pod, run: ContainerRun) -> int:
+    return hook_seconds(container_named(pod, run.name), PRE_STOP, run.behaviour)
+
+
+def longest_pre_stop(pod: Pod, sandbox: Sandbox) -> int:
+    """Return the duration of the pod's longest preStop hook, in seconds."""
+    return max(_pre_stop(pod, run) for run in sandbox.containers)
+
+
+def next_to_stop(sandbox: Sandbox) -> list[ContainerRun]:
+    """Return the containers to stop now: all non-sidecars, or else the last running sidecar."""
+    running = [run for run in sandbox.containers if run.state == "running"]
+    return [run for run in running if run.stage != "sidecar"] or running[-1:]

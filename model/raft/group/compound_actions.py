@@ -1,0 +1,183 @@
+"""Compound actions that reach rare states, which random search seldom finds in fifty steps.
+
+Each is a schedule of the group's primitive actions, within the run's bounds and fault limits.
+Disabled steps are skipped. A schedule ends while much work is still in progress.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+
+from wavetank.model.interface import Action, Schedule, Steps
+from wavetank.model.raft.group import rules as raft
+from wavetank.model.raft.group.actions import OfMember, why_spent
+from wavetank.model.raft.group.administration import CHANGES, JOINTLY
+from wavetank.model.raft.group.background_work import PASSES_MOST, is_possible, turns
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.node import NONE
+from wavetank.model.semantic_types import MemberId
+from wavetank.model.values import frozen
+
+_Part = Generator[Action, RaftGroup, RaftGroup]
+
+
+def leader_of(group: RaftGroup) -> MemberId:
+    """Return the id of the leader with the highest term, or 0 if there is none."""
+    nodes = filter(None, map(group.node, group.ids))
+    return max(((n.term, n.id) for n in nodes if n.leader == n.id), default=(0, NONE))[1]
+
+
+def _try(group: RaftGroup, *actions: Action) -> _Part:
+    for action in actions:
+        if is_possible(group, action):
+            group = yield action
+    return group
+
+
+def _work(group: RaftGroup, *actions: Action, but: tuple[Action, ...] = ()) -> _Part:
+    """Run ``actions``, then all background actions except those in ``but``."""
+    group = yield from _try(group, *actions)
+    for _ in range(PASSES_MOST):
+        before = group
+        group = yield from _try(group, *(each for each in turns(group) if each not in but))
+        if group is before:
+            break
+    return group
+
+
+@frozen
+class FallBehind(OfMember):
+    """A member is partitioned while the others make progress, and then reconnects to the leader.
+
+    - ``heir``: the member that leads during the partition.
+    - ``tail``: number of entries at the end of the member's log that it does not know are
+      committed.
+    - ``compacted``: number of entries, after those the member knows, that the leader compacts away.
+    - ``outages``: number of partitions. If the member's disk is asynchronous, it completes no write
+      from the first partition on.
+    """
+
+    heir: MemberId
+    tail: int = 0
+    compacted: int = 0
+    outages: int = 1
+
+    def sentence(self) -> str:
+        often = " twice" * (self.outages > 1)
+        compacts = " and compacts its log" * bool(self.compacted)
+        return (
+            f"member {self.member} is partitioned{often} while leader {self.heir} makes "
+            f"progress{compacts}"
+        )
+
+
+def _cannot_fall_behind(group: RaftGroup, action: FallBehind) -> str | None:
+    heir = group.node(action.heir)
+    may_lead = heir is not None and heir.id in heir.configuration.voters
+    if action.heir == action.member or not may_lead or group.network.cut:
+        return "the other members could not make progress"
+    if not is_possible(group, raft.Isolate(action.member)):
+        return "no partition can be injected"
+    return why_spent(group, "proposals")
+
+
+def _fall_behind(group: RaftGroup, action: FallBehind) -> Steps[RaftGroup]:
+    member, config = action.member, group.config
+    slow = (raft.Sync(member),) if config.async_storage_writes else ()
+    if action.tail and leader_of(group) != action.heir:
+        group = yield from _work(group, raft.TimeOut(member))
+    if not leader_of(group):
+        group = yield from _work(group, raft.TimeOut(action.heir))
+    if leader := leader_of(group):
+        group = yield from _work(group, raft.Propose(leader), but=slow)
+        group = yield from _try(
+            group, *(raft.Propose(leader), raft.Deliver(leader, member)) * action.tail
+        )
+    for _ in range(action.outages):
+        group = yield from _outage(group, action, slow)
+
+
+def _outage(group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]) -> _Part:
+    member, heir, config = action.member, action.heir, group.config
+    held = (*slow, raft.Apply(heir))
+    group = yield from _work(group, raft.Isolate(member), but=held)
+    group = yield from _work(group, raft.TimeOut(heir), raft.Propose(heir), but=held)
+    for _ in range(config.election_timeout if config.check_quorum else 0):
+        group = yield from _work(group, raft.Tick(heir), but=held)
+    if action.compacted:
+        applied = (raft.ApplyEntry(heir),) * action.compacted
+        group = yield from _try(group, *applied, raft.Compact(heir))
+    group = yield from _try(group, raft.ReportUnreachable(heir, member), raft.Propose(heir))
+    lost = [raft.Drop(*link) for link in group.network.cut for _ in group.network.waiting(*link)]
+    group = yield from _try(group, *lost, raft.ReportSnapshot(heir, member, lost=True), raft.Heal())
+    group = yield from _try(group, *(raft.Tick(heir),) * config.heartbeat_timeout)
+    for _ in range(PASSES_MOST):
+        before = group.node(member)
+        group = yield from _try(group, raft.Deliver(member, heir), raft.Deliver(heir, member))
+        after = group.node(member)
+        if before is None or after is None or after.log != before.log:
+            break
+        if not slow:
+            group = yield from _try(group, raft.Sync(member), raft.Sync(heir))
+    return group
+
+
+@frozen
+class AskAmidChange(OfMember):
+    """The leader gets a read, a write and a transfer just before and after a membership change.
+
+    The requests arrive around the step that applies the change. ``change``: the change to
+    ``member``, as in ``ChangeMember``. ``member`` is also the transfer's target.
+    """
+
+    change: str
+
+    def sentence(self) -> str:
+        return (
+            "a read, a write and a leadership transfer race with a membership change "
+            f"({self.change}) for member {self.member}"
+        )
+
+
+def _cannot_ask_amid(group: RaftGroup, action: AskAmidChange) -> str | None:
+    if not (leader := leader_of(group)):
+        return "there is no leader"
+    change = raft.ChangeMember(leader, action.change, action.member)
+    return None if is_possible(group, change) else "that membership change is not possible"
+
+
+def _ask_amid(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:
+    leader = leader_of(group)
+    requests = (
+        raft.ReadIndex(leader),
+        raft.Propose(leader),
+        raft.TransferLeadership(leader, action.member),
+    )
+    group = yield from _work(group)
+    change = raft.ChangeMember(leader, action.change, action.member)
+    group = yield from _work(group, change, but=(raft.Apply(leader),))
+    yield from _try(group, *requests, raft.Apply(leader), *requests)
+
+
+STORIES: tuple[Schedule[RaftGroup], ...] = (
+    Schedule(
+        FallBehind,
+        _fall_behind,
+        lambda group: (group.ids, group.ids, (0, 2, 3), (0, 1, 2), (1, 2)),
+        _cannot_fall_behind,
+        weight=8,
+        allowed=lambda group: group.config.stories and group.config.snapshots > 0,
+    ),
+    Schedule(
+        AskAmidChange,
+        _ask_amid,
+        lambda group: (
+            group.ids,
+            tuple(JOINTLY if group.config.joint_demotions else CHANGES),
+        ),
+        _cannot_ask_amid,
+        weight=24,
+        allowed=lambda group: group.config.stories and group.config.changes > 0,
+    ),
+)
+"""The compound actions, enabled only if the configuration sets ``stories``."""

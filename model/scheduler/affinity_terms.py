@@ -1,0 +1,101 @@
+"""Pod affinity terms, resolved to be independent of the declaring pod.
+
+Models ``framework.AffinityTerm``. The declaring pod's namespace is resolved into the term, so that
+a thousand replicas share one value. The API server has merged its label keys into the selector.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property, lru_cache
+from typing import TypeAlias
+
+from wavetank.model.api.affinity import Affinity, PodAffinityTerm, namespace_selector_of
+from wavetank.model.api.label_keys import affinity_with_label_keys
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import Same
+from wavetank.model.values import frozen
+
+Namespaces: TypeAlias = FrozenMap[str, FrozenMap[str, str]]
+"""Namespace labels by namespace name. An unknown namespace has only its name label."""
+
+NEAR, AWAY, PREFERRED = "affinity", "anti-affinity", "preferred"
+
+
+@frozen(cache_hash=True)
+class Term:
+    """A resolved pod affinity or anti-affinity term.
+
+    - ``selector``: the label selector for pods.
+    - ``namespaces``, ``namespace_selector``: the namespaces in which pods match.
+    - ``topology_key``: the node label whose values define the domains.
+    - ``sort``: NEAR or AWAY for a required term, otherwise PREFERRED.
+    - ``weight``: the weight of a preferred term; negative for anti-affinity.
+    """
+
+    selector: LabelSelector | None
+    namespaces: tuple[str, ...]
+    namespace_selector: LabelSelector | None
+    topology_key: str
+    sort: str
+    weight: int
+
+    @cached_property
+    def values(self) -> frozenset[str]:
+        """Label values that every matching pod has, used to rule out most pods quickly."""
+        selector = self.selector or LabelSelector()
+        single = (
+            e for e in selector.match_expressions if e.operator == "In" and len(e.values) == 1
+        )
+        return frozenset((*selector.match_labels.values(), *(each.values[0] for each in single)))
+
+    def is_about(self, pod: Pod, known: Namespaces) -> bool:
+        """Return whether the term matches the pod; ``known`` holds the namespace labels."""
+        namespace = pod.metadata.namespace
+        if namespace not in self.namespaces:
+            if self.namespace_selector is None:
+                return False
+            labels = {**known.get(namespace, {}), "kubernetes.io/metadata.name": namespace}
+            if not matches(self.namespace_selector, labels):
+                return False
+        return matches(self.selector, pod.metadata.labels)
+
+
+def terms_of(pod: Pod) -> tuple[Term, ...]:
+    """Return all of the pod's inter-pod affinity and anti-affinity terms.
+
+    A planned pod, which no API server has given a generation, gets its label keys merged here.
+    """
+    affinity, meta = pod.spec.affinity, pod.metadata
+    if affinity is None:
+        return ()
+    shared = Same(affinity)
+    return _of_this(shared if meta.generation else _as_created(shared, meta.labels), meta.namespace)
+
+
+@lru_cache(maxsize=8192)
+def _as_created(affinity: Same[Affinity], labels: FrozenMap[str, str]) -> Same[Affinity]:
+    return Same(affinity_with_label_keys(affinity.it, labels))
+
+
+@lru_cache(maxsize=8192)
+def _of_this(affinity: Same[Affinity], namespace: str) -> tuple[Term, ...]:
+    def term(spec: PodAffinityTerm, sort: str, weight: int = 0) -> Term:
+        selector, namespace_selector = spec.label_selector, namespace_selector_of(spec)
+        namespaces = spec.namespaces or ((namespace,) if namespace_selector is None else ())
+        return _the_one(
+            Term(selector, namespaces, namespace_selector, spec.topology_key, sort, weight)
+        )
+
+    return (
+        *(term(each, NEAR) for each in affinity.it.pod),
+        *(term(each, AWAY) for each in affinity.it.pod_anti),
+        *(term(each, PREFERRED, weight) for weight, each in affinity.it.preferred_pods),
+    )
+
+
+@lru_cache(maxsize=8192)
+def _the_one(term: Term) -> Term:
+    """Intern a term, so that equal terms are compared by identity instead of field by field."""
+    return term

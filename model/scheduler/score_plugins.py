@@ -1,0 +1,165 @@
+"""Score plugins: rank the nodes on which a pod can run.
+
+Models the default Score plugins (``pkg/scheduler/framework/plugins``). A plugin receives all
+feasible nodes at once. It returns a raw score for each, before normalization, or None to skip the
+pod.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
+from typing import TypeAlias
+
+from wavetank.model.api.pod import Container, Pod
+from wavetank.model.api.selectors import matches_term, tolerates
+from wavetank.model.scheduler.config import ProfileConfig
+from wavetank.model.scheduler.node_aggregates import kept, tally
+from wavetank.model.scheduler.score_formulas import (
+    MAX_NODE_SCORE,
+    balanced_allocation,
+    least_allocated,
+    most_allocated,
+    on_shape,
+)
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, incoming_requests, pod_requests
+
+Usage: TypeAlias = tuple[tuple[int, int], ...]
+"""(used including the pod, capacity) for each of several resources on one node."""
+
+Question: TypeAlias = tuple[Mapping[str, int], ProfileConfig]
+"""All that a resource score depends on besides the node: the pod's requests, and the profile."""
+
+SMALLEST_IMAGE, LARGEST_IMAGE = 23 * 1024**2, 1000 * 1024**2
+"""Range of image sizes per container that affects the score, in bytes (``imagelocality``)."""
+
+
+def taint_toleration_scores(pod: Pod, nodes: Sequence[NodeInfo]) -> list[int]:
+    """Return each node's number of untolerated PreferNoSchedule taints."""
+    tolerations = pod.spec.tolerations
+    return [
+        sum(
+            taint.effect == "PreferNoSchedule"
+            and not any(tolerates(each, taint) for each in tolerations)
+            for taint in info.node.spec.taints
+        )
+        if info.node.spec.taints
+        else 0
+        for info in nodes
+    ]
+
+
+def node_affinity_scores(
+    pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig
+) -> list[int] | None:
+    """Return each node's total weight of matching preferred node affinity terms."""
+    affinity = pod.spec.affinity
+    terms = args.added_affinity.preferred + (() if affinity is None else affinity.preferred_nodes)
+    if not terms:
+        return None
+    return [
+        sum(
+            term.weight
+            for term in terms
+            if matches_term(term.preference, info.node.metadata.labels, info.name)
+        )
+        for info in nodes
+    ]
+
+
+def image_locality_scores(
+    containers: Sequence[Container], nodes: Sequence[NodeInfo], snapshot: Snapshot
+) -> list[int] | None:
+    """Score nodes by the size of the pod's images they have, discounting images on few nodes."""
+    node_counts = tally(_images_on, None, snapshot.nodes)
+    wanted = [with_tag(container.image) for container in containers]
+    shares = [
+        (name, node_counts[name] / len(snapshot.nodes)) for name in wanted if name in node_counts
+    ]
+    if not shares:
+        return None
+    least, most = SMALLEST_IMAGE, LARGEST_IMAGE * len(wanted)
+    sizes = (sum(int(info.images.get(name, 0) * share) for name, share in shares) for info in nodes)
+    return [MAX_NODE_SCORE * (min(max(e, least), most) - least) // (most - least) for e in sizes]
+
+
+def _images_on(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
+    return [(name, 1) for name in info.images]
+
+
+def with_tag(image: str) -> str:
+    """Return the image name, adding ``:latest`` if it has no tag."""
+    return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
+
+
+def allocation_scores(pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig) -> list[int]:
+    """Score each node's resource allocation with the pod, using the profile's strategy."""
+    return kept(_allocation_scores, (incoming_requests(pod), args), nodes)
+
+
+def _allocation_scores(question: Question, nodes: Sequence[NodeInfo]) -> list[int]:
+    wanted, args = question
+    rows = usage(nodes, args.resources, wanted, counted=True)
+    weights = tuple(args.resources.values())
+    return [_allocation(row, weights, args.scoring_strategy, args.shape) for row in rows]
+
+
+@lru_cache(maxsize=16384)
+def _allocation(row: Usage, weights: tuple[int, ...], strategy: str, shape: Usage) -> int:
+    """Return the weighted mean score over the resources that the node has."""
+    is_shaped = strategy == "RequestedToCapacityRatio"
+    formula = least_allocated if strategy == "LeastAllocated" else most_allocated
+    total = total_weight = 0
+    for index, (used, capacity) in enumerate(row):
+        if not capacity:
+            continue
+        score = on_shape(shape, formula(used, capacity)) if is_shaped else formula(used, capacity)
+        if score or not is_shaped:
+            total, total_weight = total + score * weights[index], total_weight + weights[index]
+    if not total_weight:
+        return 0
+    return int(total / total_weight + 0.5) if is_shaped else total // total_weight
+
+
+def balanced_allocation_scores(
+    pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig
+) -> list[int] | None:
+    """Score nodes by how evenly their resources are used; skip a pod that requests none of them."""
+    wanted = pod_requests(pod)
+    if not any(map(wanted.get, args.balanced_resources)):
+        return None
+    return kept(_balance_scores, (wanted, args), nodes)
+
+
+def _balance_scores(question: Question, nodes: Sequence[NodeInfo]) -> list[int]:
+    wanted, args = question
+    return list(map(_balance, usage(nodes, args.balanced_resources, wanted, counted=False)))
+
+
+@lru_cache(maxsize=16384)
+def _balance(row: Usage) -> int:
+    return balanced_allocation(row)
+
+
+def usage(
+    nodes: Sequence[NodeInfo], names: Iterable[str], more: Mapping[str, int], *, counted: bool
+) -> Iterable[Usage]:
+    """Return each node's (used, capacity) per resource, with the requests in ``more`` added.
+
+    With ``counted``, existing pods contribute their scoring requests instead of their actual
+    requests. An extended resource that the pod does not request has capacity 0.
+    """
+    columns = []
+    for name in names:
+        amount = more.get(name, 0)
+        matters = amount or name in ("cpu", "memory", "ephemeral-storage")
+        columns.append(
+            [
+                (
+                    (info.counted if counted else info.requested).get(name, 0) + amount,
+                    info.node.status.allocatable.get(name, 0) if matters else 0,
+                )
+                for info in nodes
+            ]
+        )
+    return zip(*columns, strict=True) if columns else [()] * len(nodes)

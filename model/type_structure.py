@@ -1,0 +1,184 @@
+"""The structure of model values (fields, items and their sorts), read from type annotations.
+
+This module reads only annotations. A field's annotation takes precedence over the value's own
+class: only the field says that an int is a Raft term. If a field is annotated with ``Any`` or a
+union, the value's class decides.
+"""
+
+from __future__ import annotations
+
+import typing
+from collections.abc import Callable, Mapping
+from enum import Enum
+from functools import cache
+from types import FunctionType, NoneType, UnionType
+from typing import Any, NewType
+
+import attrs
+
+from wavetank.model.frozen_list import FrozenList
+from wavetank.model.semantic_types import ASCENDING
+from wavetank.model.values import frozen
+
+Hint = Any
+"""A type annotation, as a run-time object."""
+
+
+@frozen
+class Leaf:
+    """A value without parts.
+
+    ``sort`` is its semantic type. Without one, it is ``str`` for a string and None for anything
+    else.
+    """
+
+    sort: Hint = None
+
+
+SORT = "sort"
+"""The attrs field metadata key for a function that maps the object to the field's annotation.
+
+Used if another field determines the sort, as a comparison's target determines that of its value.
+"""
+
+
+@frozen
+class Told:
+    """An annotation that depends on the field's enclosing object; ``by`` computes it."""
+
+    by: Callable[[Any], Hint]
+
+
+@frozen
+class Fields:
+    """The structure of an attrs object: the name and annotation of each field.
+
+    ``of`` lists the fields that are part of its value. ``derived`` lists the fields that are
+    computed from them (indexes, caches) and are not part of it.
+    """
+
+    of: tuple[tuple[str, Hint], ...]
+    derived: tuple[tuple[str, Hint], ...] = ()
+
+
+@frozen
+class Items:
+    """A homogeneous sequence.
+
+    ``each`` is the annotation of its items. ``ascending`` is true for a set stored in sorted order.
+    """
+
+    each: Hint
+    ascending: bool = False
+
+
+@frozen
+class Places:
+    """A fixed-length tuple; ``of`` holds the annotation of each position."""
+
+    of: tuple[Hint, ...]
+
+
+@frozen
+class Pairs:
+    """A mapping; ``keys`` and ``values`` are the annotations of its keys and values."""
+
+    keys: Hint
+    values: Hint
+
+
+Structure = Leaf | Fields | Items | Places | Pairs
+
+_SCALARS = (int, str, bool, bytes, float, NoneType, Enum, type, FunctionType)
+
+
+@cache
+def structure(kind: type, hint: Hint = Any) -> Structure:
+    """Return the structure of a value of class ``kind`` that is annotated with ``hint``.
+
+    Raises ``TypeError`` for a class that is not allowed in the model.
+    """
+    annotation = _meant(kind, hint)
+    base = made_from(annotation)
+    if base is not None:
+        inside = structure(kind, base)
+        if isinstance(inside, Items) and ASCENDING in typing.get_args(annotation):
+            return Items(inside.each, ascending=True)
+        return Leaf(annotation) if isinstance(inside, Leaf) else inside
+    if attrs.has(kind):
+        return _fields(kind, annotation)
+    inner = typing.get_args(annotation)
+    if issubclass(kind, Mapping):
+        return Pairs(*inner) if len(inner) == 2 else Pairs(Any, Any)
+    if issubclass(kind, (tuple, FrozenList)):
+        if len(inner) == 1 or inner[1:] == (Ellipsis,):
+            return Items(inner[0])
+        return Places(inner) if inner else Items(Any)
+    if kind is str:
+        return Leaf(str)
+    if issubclass(kind, (frozenset, *_SCALARS)):
+        return Leaf()
+    raise TypeError(
+        f"{kind.__qualname__} cannot be stored in a model state; use an immutable type such as a "
+        "frozen attrs class, a tuple or a FrozenMap"
+    )
+
+
+def made_from(sort: Hint) -> Hint | None:
+    """Return the base type of ``sort``: another sort, int or str. Return None for int and str."""
+    if isinstance(sort, NewType):
+        return sort.__supertype__
+    origin: Any = typing.get_origin(sort)
+    return typing.get_args(sort)[0] if origin is typing.Annotated else None
+
+
+def without_sort(hint: Hint) -> Hint:
+    """Return the run-time type behind a ``NewType`` annotation, such as int for a member id."""
+    while isinstance(hint, NewType):
+        hint = hint.__supertype__
+    return hint
+
+
+def _meant(kind: type, hint: Hint) -> Hint:
+    """Return the member of a union annotation that applies to a value of this class."""
+    origin: Any = typing.get_origin(hint)
+    if origin not in (typing.Union, UnionType):
+        return hint
+    by_class = {_run_time_class(each): each for each in typing.get_args(hint)}
+    return next((by_class[each] for each in kind.__mro__ if each in by_class), Any)
+
+
+def _run_time_class(hint: Hint) -> Any:
+    base = made_from(hint)
+    if base is not None:
+        return _run_time_class(base)
+    origin: Any = typing.get_origin(hint)
+    return origin or hint
+
+
+def _fields(kind: Any, hint: Hint) -> Fields:
+    annotations = typing.get_type_hints(kind, include_extras=True)
+    type_arguments = dict(
+        zip(getattr(kind, "__parameters__", ()), typing.get_args(hint), strict=False)
+    )
+    value, derived = [], []
+    for field in attrs.fields(kind):
+        compute_hint = field.metadata.get(SORT)
+        inner = (
+            _filled_in(annotations.get(field.name, Any), type_arguments)
+            if compute_hint is None
+            else Told(compute_hint)
+        )
+        if not field.metadata.get("digest", True) and field.init:
+            derived.append((field.name, inner))
+        elif field.eq:
+            value.append((field.name, inner))
+    return Fields(tuple(value), tuple(derived))
+
+
+def _filled_in(hint: Hint, type_arguments: Mapping[Any, Hint]) -> Hint:
+    """Substitute a generic class's type arguments into the annotation of one of its fields."""
+    if isinstance(hint, typing.TypeVar):
+        return type_arguments.get(hint, Any)
+    parameters = getattr(hint, "__parameters__", ())
+    return hint[tuple(type_arguments.get(each, Any) for each in parameters)] if parameters else hint

@@ -1,0 +1,79 @@
+"""Worlds of one shape go on alike: what makes a shape that comes again the proof of a livelock.
+
+Two ways to have two worlds of one shape: a world and its *twin*, the same with other terms, uids,
+revisions and times; and two worlds that random walks, and fair rounds after them, come to. (Among
+the latter two can part when pods are deleted whose ages are compared in powers of two, as
+``model/cluster/canonical_form.py`` says; those of this seed do not.)
+"""
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from tests.model.assembled.contract.models import LAYERS, random_worlds
+from tests.model.assembled.contract.twins import twin_of
+from wavetank.core.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.canonical import OutlinedForm
+from wavetank.model.interface import Model
+
+ROUNDS = 12
+
+FEWER = {"kube": 2, "network": 3, "full": 3}
+"""Where a round takes ten times as long as one of Raft, fewer worlds go on."""
+
+
+@pytest.fixture(params=LAYERS)
+def layer(request: pytest.FixtureRequest) -> Model[Any]:
+    return LAYERS[request.param]
+
+
+def fair_rounds(layer: Model[Any], world: Any) -> Iterator[Any]:
+    for _ in range(ROUNDS):
+        yield world
+        world = fair_round(layer, world)
+
+
+def differing(one: tuple[Any, ...], two: tuple[Any, ...]) -> str:
+    """Where two shapes differ first, with what stands before it there."""
+    at = next((i for i, (a, b) in enumerate(zip(one, two, strict=False)) if a != b), -1)
+    return f"at {at}: {one[max(0, at - 12) : at + 3]} and {two[max(0, at - 12) : at + 3]}"
+
+
+@pytest.mark.slow
+def test_a_world_and_its_twin_go_on_alike(layer: Model[Any]) -> None:
+    for world in random_worlds(layer, seed=1, walks=3, every=20 * FEWER.get(layer.name, 1)):
+        pairs = zip(
+            fair_rounds(layer, world), fair_rounds(layer, twin_of(layer, world)), strict=True
+        )
+        for rounds, (one, two) in enumerate(pairs):
+            here, there = layer.shape(one), layer.shape(two)
+            assert here == there, f"after {rounds} rounds, {differing(here, there)}"
+
+
+@pytest.mark.slow
+def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Model[Any]) -> None:
+    told_by_worlds = tuple(each for each in invariants_for(layer) if not each.all_ghosts)
+    checker = Checker.of(layer, told_by_worlds)
+    follower: dict[Any, tuple[Any, Any]] = {}
+    for world in random_worlds(layer, seed=3, walks=6, every=10 * FEWER.get(layer.name, 1)):
+        before = None
+        for now in fair_rounds(layer, world):
+            shape = layer.shape(now)
+            missing = tuple(r.invariant.name for r in checker.reached(now) if r.missing)
+            if before is not None:
+                known = follower.setdefault(before, (shape, missing))
+                assert known == (shape, missing), differing(known[0], shape)
+            before = shape
+
+
+def test_states_with_one_form_have_one_outline(layer: Model[Any]) -> None:
+    if not isinstance(layer.shape, OutlinedForm):
+        pytest.skip("the model has no outline")
+    outlines: dict[Any, Any] = {}
+    for world in random_worlds(layer, seed=1, walks=2, every=40):
+        for now in (*fair_rounds(layer, world), *fair_rounds(layer, twin_of(layer, world))):
+            outline = layer.shape.outline(now)
+            assert outlines.setdefault(layer.shape(now), outline) == outline

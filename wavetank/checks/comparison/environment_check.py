@@ -1,0 +1,224 @@
+"""Checks both versions of one environment around what changes, and keeps the new findings."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Sequence
+
+from attrs import evolve
+
+from wavetank.checks.comparison.baseline import Baseline, may_be_replaced
+from wavetank.checks.comparison.mounted_files import check_mounted_files
+from wavetank.checks.comparison.pairing import Pair
+from wavetank.checks.comparison.scope import ChangeScope
+from wavetank.checks.custom_resource_findings import restate_for_custom_kinds
+from wavetank.checks.fault_injection import restrict_hunt, run_hunt
+from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.formats import finding_of_counterexample
+from wavetank.checks.grading import grade
+from wavetank.checks.object_dependencies import neighbourhoods_of, only
+from wavetank.checks.operations import OperationKind
+from wavetank.checks.rules import upgrades as types
+from wavetank.checks.rules.operations import TIMEOUT
+from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests
+from wavetank.checks.upgrade.plan import Upgrade, entries_of, plan_between
+from wavetank.checks.upgrade.releases import is_same, plan_releases
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import MANIFESTS_WORLD, layer_named
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.trace import Trace
+from wavetank.invariants.checker import Checker
+from wavetank.manifests import Manifests
+from wavetank.manifests.adapters import adapter_for
+from wavetank.manifests.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
+from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
+from wavetank.manifests.located_yaml import SourceLocation
+from wavetank.manifests.ordering import in_canonical_order
+from wavetank.manifests.read import Extent
+from wavetank.manifests.repository import Environment
+from wavetank.manifests.resource import Resource
+
+MAX_DEPENDENTS = 10
+"""The most users of a changed ConfigMap or the like that are simulated. Static checks see all."""
+
+LIMITING_KINDS = ("Node ", "Namespace ", "ResourceQuota ", "LimitRange ")
+"""A change to one of these is simulated with all the workloads that it limits."""
+
+_DEFAULT_CLASS = re.compile(r'(is-default-class|globalDefault)": "?true')
+
+BASE_HUNTS = 3
+"""The hunts in which the base must not violate an invariant, before the change is blamed."""
+
+
+def judge_environment(
+    pair: Pair,
+    versions: tuple[Manifests, Manifests],
+    touched: Collection[str],
+    options: CheckOptions,
+    tool: str,
+) -> tuple[CheckResult, ChangeScope]:
+    """Return the result with only the new findings. ``touched``: the changed unread input."""
+    old, new = (evolve(each, extent=Extent.CHANGE) for each in versions)
+    new = _with_unreadable(old, new) if pair.is_upgrade else new
+    focus = _focus(pair, old, new)
+    running, wanted = _with_owners(old, pair.old), _with_owners(new, pair.new)
+    upgrades = list(plan_releases(running, wanted, tool, is_narrow=True)) if pair.is_upgrade else []
+    # The upgrade rolls a new image out, and no other operation depends on the image.
+    operations = () if pair.is_routine and not options.is_custom else tuple(OperationKind)
+    try:
+        base = check_manifests(
+            old,
+            evolve(options, all_traces=False),
+            upgrades=[_unchanged(each, running) for each in upgrades],
+            focus=focus,
+            is_known=lambda finding: True,
+            inject_faults=False,
+            operations=operations,
+        )
+    except BadInput:  # the change may well be the repair
+        base, upgrades = options.empty_result(), []
+    if base.result.interrupted:
+        raise KeyboardInterrupt
+    baseline = Baseline(base, new, pair.renamed)
+    head = check_manifests(
+        new, options, upgrades=upgrades, focus=focus, is_known=baseline.has, operations=operations
+    )
+    workloads = (each.kind_and_key for each in all_pod_sources(head.manifests))
+    read = focus & entries_of(versions[1]).keys()
+    simulated = tuple(name for name in workloads if name in read and not head.not_hunted)
+    changed = {*pair.changed, *touched}
+    found = [each for each in base.causes if each.is_a(TIMEOUT)]
+    existing = []
+    for each in head.causes:
+        if (own := baseline.introduced(each, head.causes)) is None:
+            existing.append(grade(each, versions[1]))
+        elif not (any(e.is_a(TIMEOUT) for e in found) and own.operation):  # the base may have it
+            found.append(_graded(own, baseline, pair, new, changed))
+    if pair.is_upgrade and not pair.is_routine:
+        lost = [each for each in check_mounted_files(old, new) if each.about not in touched]
+        found += restate_for_custom_kinds(lost, new)
+    remaining = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
+    is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)
+    resolved = [each for each in base.causes if is_complete and not remaining.has(each)]
+    traces = _new_counterexamples(head.result.traces, base, options)
+    scope = ChangeScope(
+        "",
+        simulated=simulated,
+        environments=(pair.new.name,),
+        unmodelled=tuple(
+            each.title
+            for each in new.resources
+            if each.title in changed and not adapter_for(each.qualified_kind)
+            if each.qualified_kind not in SECRET_SOURCES
+        ),
+        existing=(
+            *(each for each in existing if each.weight is not Severity.NOTE),
+            *(finding_of_counterexample(e) for e in head.result.traces if e not in traces),
+        ),
+        resolved=tuple(each for each in resolved if each.weight.reaches(Severity.WARNING)),
+    )
+    causes = tuple(sorted(found, key=lambda each: each.weight.rank))
+    return evolve(head, causes=causes, result=evolve(head.result, traces=traces)), scope
+
+
+def _graded(
+    finding: ManifestFinding,
+    baseline: Baseline,
+    pair: Pair,
+    new: Manifests,
+    changed: Collection[str],
+) -> ManifestFinding:
+    if finding.is_a(types.REMOVED_IN_USE) and may_be_replaced(finding.about, new, changed):
+        story = (*finding.story, "another part of the change may supply it")
+        return evolve(finding, story=story, weight=Severity.WARNING)
+    finding = baseline.graded(finding, changed)
+    gone = finding.about if finding.is_a(types.REMOVED_IN_USE) else finding.missing
+    if pair.is_upgrade and gone in pair.renamed:
+        story = (*finding.story, f"the change seems to rename it to {pair.renamed[gone]}")
+        return evolve(finding, story=story)
+    if finding.supplier and finding.type.is_blocking and finding.weight is Severity.NOTE:
+        replaced = pair.replaced_by(finding.about, re.split("[ /]", finding.missing)[-1])
+        return baseline.redirected(finding, replaced, changed)
+    return finding
+
+
+def _with_owners(manifests: Manifests, environment: Environment) -> Manifests:
+    """Add the Flux and Argo CD objects, which say how their releases are applied."""
+    owners = filter(None, (each.owner for each in environment.releases))
+    added = (Resource.of(each.item, each.place) for each in owners)
+    return evolve(manifests, resources=(*manifests.resources, *added))
+
+
+def _with_unreadable(old: Manifests, new: Manifests) -> Manifests:
+    """Keep the old version of what can no longer be read, and of the objects that it needs."""
+    lost = {each.title for each in new.unread}
+    lost -= {place.release for place in new.places}
+    present = {*map(kind_and_key_of, new.objects), *(each.title for each in new.resources)}
+
+    def is_lost(name: str, place: SourceLocation) -> bool:
+        return name not in present and bool(lost & {name, place.release, f"file {place.file}"})
+
+    names = {name for name, each in entries_of(old).items() if is_lost(name, each.place)}
+    kept = only(old, names and neighbourhoods_of(old).around(names) - present)
+    resources = (*new.resources, *(e for e in old.resources if is_lost(e.title, e.place)))
+    objects, places = (*new.objects, *kept.objects), (*new.places, *kept.places)
+    return in_canonical_order(evolve(new, objects=objects, places=places, resources=resources))
+
+
+def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
+    """Return the changed objects, with what depends on them or goes with them in either version."""
+    before, after = entries_of(old), entries_of(new)
+    changed = {n for n in before.keys() | after.keys() if not is_same(before.get(n), after.get(n))}
+    changed |= pair.changed | pair.orphans
+    for name, sources in (*generated_secrets(old).items(), *generated_secrets(new).items()):
+        changed.update(name for each in sources if each.source.title in pair.changed)
+    classes = _users_of_classes(pair)
+    changed.update(name for users in classes.values() for name in sorted(users)[:MAX_DEPENDENTS])
+    indexes, found = (neighbourhoods_of(old), neighbourhoods_of(new)), set(changed)
+    changed -= classes.keys()
+    for index in indexes:
+        found |= index.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})
+        found.update(sorted(index.dependents(changed) - changed)[:MAX_DEPENDENTS])
+    for index in (*indexes, *indexes):
+        found = index.around(found)
+    return found
+
+
+def _users_of_classes(pair: Pair) -> dict[str, set[str]]:
+    """Return the objects that name each changed class. A default class can affect any."""
+    documents = (*pair.before.values(), *pair.after.values())
+    return {
+        name: {e.title for e in documents if f'"{name.partition(" ")[2]}"' in e.text} - {name}
+        for name in pair.changed
+        if name.startswith(("StorageClass ", "PriorityClass ", "RuntimeClass "))
+        if not any(e.title == name and _DEFAULT_CLASS.search(e.text) for e in documents)
+    }
+
+
+def _unchanged(upgrade: Upgrade, old: Manifests) -> Upgrade:
+    """Return the upgrade of the base to itself, which shows what any change would run into."""
+    same = plan_between(old, old, upgrade.tool, release=upgrade.release, members=upgrade.members)
+    return evolve(same, simulated=upgrade.simulated)
+
+
+def _new_counterexamples(
+    traces: Sequence[Trace], base: CheckResult, options: CheckOptions
+) -> tuple[Trace, ...]:
+    """Drop the violations that the base shows too, after the same steps or in further hunts."""
+    if not traces or not all_pod_sources(Manifests(base.config.objects)):
+        return tuple(traces)
+    layer, left = layer_named(MANIFESTS_WORLD), []
+    config, _ = restrict_hunt(base.config, options.conditions.restrictions, None)
+    for trace in traces:
+        invariants = [each for each in invariants_for(layer) if each.name == trace.invariant]
+        run = Run(layer, config, Checker.of(layer, invariants))
+        if not (run.findings or run.follow(trace.actions) or run.settle()):
+            left.append(trace)
+    budget = evolve(options, budget=None).limit if options.limit.seconds else options.limit
+    for seed in range(options.seed, options.seed + BASE_HUNTS):
+        if left and (
+            again := run_hunt(config, budget, seed, options.on_progress, options.is_custom)
+        ):
+            left = [e for e in left if all(e.invariant != old.invariant for old in again.traces)]
+    return tuple(left)

@@ -1,0 +1,118 @@
+"""The part of the manifests that a simulation of some objects needs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.invariants.feasibility.problem import affinity_of
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.placeholders import config_references
+from wavetank.manifests.inventory.workloads import (
+    all_pod_sources,
+    kind_and_key_of,
+    pod_of,
+    selected_workloads,
+)
+from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.selectors import matches
+from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.identity_cache import once
+
+AMBIENT_KINDS = (
+    *("Node", "Namespace", "ResourceQuota", "LimitRange", "PriorityClass", "RuntimeClass"),
+    *("StorageClass", "PersistentVolume", "CSIDriver", *DEVICE_KINDS),
+)
+"""The kinds that can affect any pod of their namespace, or of the cluster."""
+
+
+def namespace_of(obj: Any) -> str:
+    """Return the namespace that the object is in or defines, or "" for the whole cluster."""
+    return str(obj.metadata.name if obj.kind == "Namespace" else obj.metadata.namespace)
+
+
+def _needs(manifests: Manifests) -> Iterator[tuple[str, str]]:
+    """Yield pairs of an object and one without which it would behave differently."""
+    for obj in (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget")):
+        for each in selected_workloads(manifests, obj):
+            yield each.kind_and_key, kind_and_key_of(obj)
+            yield kind_and_key_of(obj), each.kind_and_key
+    for obj in manifests.of_kind("HorizontalPodAutoscaler"):
+        to = obj.spec.scale_target_ref
+        target = f"{to.kind} {obj.metadata.namespace}/{to.name}"
+        yield from ((target, kind_and_key_of(obj)), (kind_and_key_of(obj), target))
+    workloads = all_pod_sources(manifests)
+    for each in workloads:
+        name, pod = each.kind_and_key, pod_of(each.template_of)
+        assert pod is not None
+        yield from ((name, reference.name) for reference in config_references(pod))
+        yield from ((name, f"PersistentVolumeClaim {key}") for key in claims_of(pod))
+        for account in filter(None, ("default", each.spec.rest.get("serviceAccountName"))):
+            yield name, f"ServiceAccount {each.namespace}/{account}"
+        for term in affinity_of(each.spec):
+            near = (w for w in workloads if matches(term.label_selector, w.labels))
+            yield from ((name, other.kind_and_key) for other in near)
+    for obj in manifests.of_kind("CustomResourceDefinition"):
+        custom = manifests.of_kind(f"{obj.spec.names.kind}.{obj.spec.group}")
+        yield from ((kind_and_key_of(each), kind_and_key_of(obj)) for each in custom)
+
+
+class Neighbourhoods:
+    """Looks up what objects need, and what needs them, by kind and key."""
+
+    def __init__(self, manifests: Manifests) -> None:
+        self._manifests = manifests
+        self._objects = {kind_and_key_of(obj): obj for obj in manifests.objects}
+        self._workloads = all_pod_sources(manifests)
+        self._needs: dict[str, set[str]] = {}
+        for name, other in _needs(manifests):
+            self._needs.setdefault(name, set()).add(other)
+
+    def dependents(self, names: Collection[str]) -> set[str]:
+        """Return the objects that need one of these."""
+        objects = filter(None, map(self._objects.get, names))
+        spaces = {namespace_of(obj) for obj in objects if obj.kind in AMBIENT_KINDS}
+        found = {w.kind_and_key for w in self._workloads if spaces & {"", w.namespace}}
+        return found | {name for name, needs in self._needs.items() if not needs.isdisjoint(names)}
+
+    def around(self, names: Iterable[str], *, with_competitors: bool = True) -> set[str]:
+        """Return these objects with all that they need.
+
+        ``with_competitors`` adds the workloads that share a quota, or the user's nodes, with them.
+        """
+        found, left = set[str](), list(names)
+        while left:
+            if (name := left.pop()) not in found:
+                found.add(name)
+                left += self._needs.get(name, ())
+        objects = list(filter(None, map(self._objects.get, found)))
+        spaces = {"", *(obj.metadata.namespace for obj in objects)}
+        ambient = [
+            obj
+            for kind in AMBIENT_KINDS
+            for obj in self._manifests.of_kind(kind)
+            if namespace_of(obj) in spaces
+        ]
+        limits = [kind_and_key_of(o) for o in ambient if o.kind in ("Node", "ResourceQuota")]
+        if with_competitors and limits and any(map(pod_of, objects)):
+            return self.around(found | self.dependents(limits), with_competitors=False)
+        return found | set(map(kind_and_key_of, ambient))
+
+
+@once
+def neighbourhoods_of(manifests: Manifests) -> Neighbourhoods:
+    """Return the index of these manifests, which is built once."""
+    return Neighbourhoods(manifests)
+
+
+def only(manifests: Manifests, names: Collection[str]) -> Manifests:
+    """Return the manifests with only these objects. Custom resources remain as they are written."""
+    kept = [n for n, obj in enumerate(manifests.objects) if kind_and_key_of(obj) in names]
+    return evolve(
+        manifests,
+        objects=tuple(manifests.objects[n] for n in kept),
+        places=tuple(manifests.places[n] for n in kept if manifests.places),
+        stand_ins=tuple(each for each in manifests.stand_ins if each.title in names),
+    )

@@ -1,0 +1,20 @@
+"""Names the place in a component's code that sends a request, so that faults can aim at each."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import KUBELET
+from wavetank.model.cluster.process_actions import ASKING, Send
+from wavetank.model.stored_names import stored_name
+
+
+def site_of(plane: ControlPlane, send: Send) -> str:
+    """Return the site of the request that ``send`` would handle: ``PROCESS:VERB:KIND``."""
+    number = ASKING.number(plane, send)
+    assert number is not None
+    request: Any = plane.processes[send.process].running[number].request
+    kind = getattr(request, "kind", None) or getattr(getattr(request, "obj", None), "kind", "Pod")
+    actor = "kubelet" if send.process.startswith(KUBELET) else send.process
+    return f"{actor}:{stored_name(type(request))}:{kind}"

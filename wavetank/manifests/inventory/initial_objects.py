@@ -1,0 +1,224 @@
+"""Selects the objects of manifests or a dump that a simulation starts with, and adapts them.
+
+A simulation gives every object a new UID, so no object may refer to an old one. Objects that a
+controller recreates are left to that controller.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.secret_annotations import REDACTED, is_public_annotation
+from wavetank.invariants.statements import state
+from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.placeholders import config_references
+from wavetank.manifests.inventory.runtime_objects import is_filled_later
+from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
+from wavetank.manifests.located_yaml import Defect, LocatedError
+from wavetank.manifests.releases import releases_of
+from wavetank.model.api.batch import Job
+from wavetank.model.api.config import Secret
+from wavetank.model.api.meta import controller_of
+from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.storage import PersistentVolume
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import once
+
+CLUSTER_MANAGED_KINDS = (
+    "Node",
+    "ControllerRevision",
+    "EndpointSlice",
+    "Lease",
+    "Event",
+    "IPAddress",
+)
+WORKLOAD_OWNER_KINDS = ("Deployment", "CronJob")
+HELM_HOOK = "helm.sh/hook"
+JOB_UID_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
+
+
+def as_installed(manifests: Manifests) -> Manifests:
+    """Drop finished Jobs and pods, and the Helm hooks for tests, rollback and deletion.
+
+    An operator's workloads lose their owner, because no operator runs here. Raises ``BadInput`` for
+    Services that use the same node port.
+    """
+    for _, error in node_port_conflicts(manifests):
+        raise error
+    present = set(map(kind_and_key_of, manifests.objects))
+    objects: list[Any] = []
+    places, passed_over = [], list(manifests.passed_over)
+    for obj, place in zip(manifests.objects, manifests.places, strict=True):
+        if remark := _describe_idle_hook(obj):
+            passed_over.append(remark)
+        elif not _is_finished(obj):
+            owner = controller_of(obj)
+            is_recreated = isinstance(obj, Pod) or (
+                owner is not None
+                and owner.kind in WORKLOAD_OWNER_KINDS
+                and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in present
+            )
+            obj = _adapt_to_new_cluster(obj, present, len(objects))
+            obj = _with_written_keys(manifests, obj)
+            objects.append(obj if is_recreated or pod_of(obj) is None else _without_owners(obj))
+            places.append(place)
+    return evolve(
+        manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
+    )
+
+
+def without_idle_hooks(manifests: Manifests) -> tuple[Manifests, tuple[str, ...]]:
+    """Drop the unapplied Helm hooks that no installation or upgrade creates, and describe them."""
+    remarks = {
+        id(obj): remark
+        for obj in manifests.objects
+        if not obj.metadata.uid and (remark := _describe_idle_hook(obj))
+    }
+    if not remarks:
+        return manifests, ()
+    pairs = zip(manifests.objects, manifests.places, strict=False)
+    objects = tuple(obj for obj in manifests.objects if id(obj) not in remarks)
+    places = tuple(place for obj, place in pairs if id(obj) not in remarks)
+    return evolve(manifests, objects=objects, places=places), tuple(remarks.values())
+
+
+def _describe_idle_hook(obj: Any) -> str:
+    """Return a remark if the object is a Helm hook for tests, rollback or deletion, else ""."""
+    hook = obj.metadata.annotations.get(HELM_HOOK)
+    if hook and "install" not in hook and "upgrade" not in hook:
+        name = kind_and_key_of(obj)
+        return state(f"{name}: Helm creates it only for the hook {hook}", about=name)
+    return ""
+
+
+def _adapt_to_new_cluster(obj: Any, present: set[str], number: int) -> Any:
+    """Resolve ``generateName``, and unbind a claim whose volume is not in the input."""
+    if not obj.metadata.name:
+        name = f"{obj.metadata.generate_name[:58]}{number}"
+        obj = evolve(obj, metadata=evolve(obj.metadata, name=name, generate_name=""))
+    if obj.kind == "PersistentVolumeClaim" and obj.status.phase == "Bound":
+        fields = obj.spec.rest
+        if f"PersistentVolume {fields.get('volumeName')}" not in present:
+            return evolve(obj, spec=evolve(obj.spec, rest=fields.discard("volumeName")))
+    return obj
+
+
+def _with_written_keys(manifests: Manifests, obj: Any) -> Any:
+    """Add the keys that pods need to a Secret or ConfigMap that a program fills in."""
+    if obj.kind not in ("Secret", "ConfigMap"):
+        return obj
+    wanted = _required_keys(manifests).get(kind_and_key_of(obj), set())
+    lacking = wanted - {*obj.data, *(obj.rest.get("binaryData") or ())}
+    if not lacking or not is_filled_later(manifests, obj):
+        return obj
+    return evolve(obj, data=obj.data.update(dict.fromkeys(sorted(lacking), "")))
+
+
+@once
+def _required_keys(manifests: Manifests) -> dict[str, set[str]]:
+    found: dict[str, set[str]] = {}
+    for pod in filter(None, map(pod_of, manifests.objects)):
+        for each in config_references(pod):
+            found.setdefault(each.name, set()).update(() if each.optional else each.entries)
+    return found
+
+
+def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
+    """Yield each Service that is rejected because an earlier one has its node port."""
+    taken: dict[int, Any] = {}
+    for obj, place in zip(manifests.objects, manifests.places, strict=True):
+        for port in encode_object(obj)["spec"].get("ports") or () if obj.kind == "Service" else ():
+            number = port.get("nodePort")
+            if number and taken.setdefault(number, obj) is not obj:
+                why = (
+                    f"nodePort {number} is already allocated to {kind_and_key_of(taken[number])}; "
+                    "choose a free port"
+                )
+                first = releases_of(manifests).place_of(taken[number]) or place
+                defect = Defect.OTHER if first.file == place.file else Defect.CONFLICT
+                yield obj, LocatedError(evolve(place, path="spec.ports"), why, defect)
+                break
+
+
+def _is_finished(obj: Any) -> bool:
+    if isinstance(obj, Job):
+        conditions = obj.status.conditions
+        return any(
+            each.type in ("Complete", "Failed") and each.status == "True" for each in conditions
+        )
+    return isinstance(obj, Pod) and is_terminal(obj)
+
+
+def _without_owners(obj: Any) -> Any:
+    if not obj.metadata.owner_references:
+        return obj
+    return evolve(obj, metadata=evolve(obj.metadata, owner_references=()))
+
+
+def is_initial_object(obj: Any) -> bool:
+    """Return whether the object belongs in the initial state, and is not created by the cluster."""
+    if obj.kind in CLUSTER_MANAGED_KINDS or (obj.kind, obj.metadata.name) == (
+        "ServiceAccount",
+        "default",
+    ):
+        return False
+    if obj.kind == "Endpoints":
+        return not obj.metadata.uid
+    return obj.kind not in ("ReplicaSet", "Pod", "Job") or controller_of(obj) is None
+
+
+BLANK_SECRET_VALUE = "e30="
+"""``{}`` in base64, which is valid for every type of Secret."""
+
+
+def as_initial_object(obj: Any) -> Any:
+    """Return the object as it is put into the initial state, and thus into traces.
+
+    Old UIDs, a pod's node and scheduling gates are removed. A Secret keeps its keys but not its
+    values, nor those of annotations in which tools may keep a copy.
+    """
+    if obj.metadata.uid:
+        obj = _without_uids(obj)
+    if isinstance(obj, Secret):
+        keys = (*obj.data, *(obj.rest.get("stringData") or ()))
+        last_applied = "kubectl.kubernetes.io/last-applied-configuration"
+        annotations = FrozenMap(
+            {
+                name: value if is_public_annotation(name) else REDACTED
+                for name, value in obj.metadata.annotations.discard(last_applied).items()
+            }
+        )
+        return evolve(
+            obj,
+            metadata=evolve(obj.metadata, annotations=annotations),
+            data=FrozenMap(dict.fromkeys(keys, BLANK_SECRET_VALUE)),
+            rest=obj.rest.discard("stringData"),
+        )
+    if isinstance(obj, Pod):
+        obj = evolve(obj, spec=evolve(obj.spec, node_name=""))
+    pod = pod_of(obj)
+    if pod is None or SCHEDULING_GATES not in pod.spec.rest:
+        return obj
+    return with_pod_spec(obj, evolve(pod.spec, rest=pod.spec.rest.discard(SCHEDULING_GATES)))
+
+
+SCHEDULING_GATES = "schedulingGates"
+"""Removed from pods, because the controllers that would lift them do not run here."""
+
+
+def _without_uids(obj: Any) -> Any:
+    """Remove a dumped object's references by UID to its owner, its claim or itself."""
+    if isinstance(obj, Job) and obj.metadata.uid in obj.spec.template.labels.values():
+        template = obj.spec.template
+        labels = FrozenMap({k: v for k, v in template.labels.items() if k not in JOB_UID_LABELS})
+        template = evolve(template, metadata=evolve(template.metadata, labels=labels))
+        obj = evolve(obj, spec=evolve(obj.spec, selector=None, template=template))
+    if isinstance(obj, PersistentVolume) and (claim := obj.spec.rest.get("claimRef")):
+        rest = obj.spec.rest.set("claimRef", claim.discard("uid"))
+        obj = evolve(obj, spec=evolve(obj.spec, rest=rest))
+    return _without_owners(obj)

@@ -1,0 +1,153 @@
+"""Decides, on the model alone, what a counterexample asks of real components."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from attrs import frozen
+
+from wavetank.core.defects.bank import put_back
+from wavetank.core.defects.defect import Anomaly, Defect
+from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.models import model_named
+from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.replay import ReplayStep, defect_of, machine_of, replay_steps
+from wavetank.core.traces.trace import Trace
+from wavetank.invariants.applicability import judges_real_components, subjects_of
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Invariant, Level
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.interface import Model
+from wavetank.model.semantic_types import ProcessName
+from wavetank.programs.kubernetes.cluster import replaceable_components
+from wavetank.programs.kubernetes.component import CannotJudge
+from wavetank.programs.kubernetes.programs import PROGRAMS
+from wavetank.programs.kubernetes.reenactment import process_of
+
+_WHY_NOT_MODEL = {
+    "full": "real components need the store of the kube model, not a replicated etcd",
+    "network": "real components run only in the kube model",
+    "raft": "it has no Kubernetes components; `wavetank live` tests a real etcd",
+    "etcd": "it has no Kubernetes components; `wavetank live` tests a real etcd",
+    "served": "its requests came from an external client",
+}
+_REPLACEABLE_CODE = tuple(f"wavetank.model.{e}." for e in ("controllers", "scheduler", "client"))
+
+
+@frozen
+class Claim:
+    """A counterexample, prepared for its re-enactment.
+
+    - ``steps``: its steps on the model, after ``warm_up`` rounds.
+    - ``bug``: its injected bug, which only the model's runs get.
+    - ``invariant``: the public invariant that decides, or None if only the outcome can.
+    - ``components``: those that will be real.
+    """
+
+    trace: Trace
+    model: Model[ControlPlane]
+    steps: tuple[ReplayStep, ...]
+    warm_up: int
+    bug: Defect | None
+    invariant: Invariant | None
+    components: tuple[str, ...]
+
+    @property
+    def last(self) -> ControlPlane:
+        """The state after its steps."""
+        return (
+            self.steps[-1].transition.world if self.steps else self.model.start(self.trace.config)
+        )
+
+
+def claim_of(trace: Trace, components: Sequence[str] = ()) -> Claim:
+    """Return a trace's claim. Raises ``CannotJudge``, or ``BadInput`` for wrong ``components``."""
+    model, defect = model_named(trace.model), defect_of(trace)
+    if model.config is not KubeConfig or trace.model.startswith("served"):
+        why = _WHY_NOT_MODEL.get(trace.model.partition("-")[0], "it is not a Kubernetes model")
+        raise CannotJudge(f"it is a trace of the {trace.model} model: {why}")
+    if trace.verdict == "held":
+        raise CannotJudge("the trace has no violation")
+    if trace.is_own_check and trace.invariant not in machine_of(trace).own_names():
+        raise CannotJudge(f"its machine has no invariant or rule {trace.invariant!r} any more")
+    bug = None if isinstance(defect, Anomaly) else defect
+    modules = [e.module for e in bug.replaces] + [e.module for e in bug.edits] if bug else []
+    if bug and not any(each.startswith(_REPLACEABLE_CODE) for each in modules):
+        raise CannotJudge(f"the injected bug {bug.id} is in no controller or scheduler")
+    with put_back(defect):
+        moments = list(replay_steps(trace))
+        steps = [each for each in moments if isinstance(each, ReplayStep)]
+        if not moments and not trace.actions:
+            raise CannotJudge("the initial state violates it, before any component has acted")
+        if not moments or not moments[-1].findings:
+            raise CannotJudge("the trace no longer replays; try `wavetank replay --rebase`")
+        if trace.is_own_check:
+            own, is_public = machine_check(trace.invariant), True
+        else:
+            own = invariant_named(model, trace.invariant, trace.defect)
+            is_public = own.is_public and judges_real_components(own)
+        decides = own if is_public else _violated_guarantee(trace, model)
+        chosen = _choose_components(trace, model, decides or own, moments, components)
+    return Claim(trace, model, tuple(steps), trace.config.warm_up, bug, decides, chosen)
+
+
+def _violated_guarantee(trace: Trace, model: Model[ControlPlane]) -> Invariant | None:
+    """Return a guarantee that the same steps violate in the model. Any other is unrelated."""
+    known = invariants_for(model, "")
+    public = (e for e in known if e.level is Level.GUARANTEE and judges_real_components(e))
+    run = Run(model, trace.config, Checker.of(model, public))
+    findings = run.findings or run.follow(trace.actions) or run.settle(trace.loop)
+    return next((e.invariant for e in findings if e.invariant in run.checker.invariants), None)
+
+
+def _choose_components(
+    trace: Trace,
+    model: Model[ControlPlane],
+    invariant: Invariant,
+    moments: Sequence[ReplayStep | CalmResult[ControlPlane]],
+    wanted: Sequence[str],
+) -> tuple[str, ...]:
+    """Return the components that the invariant is about, and those that act in the trace."""
+    present = replaceable_components(model, trace.config)
+    for name in wanted:
+        if name not in present:
+            raise BadInput(
+                f"--components: {name!r} cannot be real in this cluster"
+                f"{did_you_mean(name, present)}; choose from: {', '.join(present) or 'none'}"
+            )
+    if wanted or trace.config.real_components:
+        return tuple(dict.fromkeys(wanted or trace.config.real_components))
+    subjects = subjects_of(invariant)
+    if subjects and subjects[0] not in PROGRAMS:
+        raise CannotJudge(f"it is about the {subjects[0]}, for which no real program can stand in")
+    acting = {component_of(ProcessName(e)) for e in _actors(model, moments, not subjects)}
+    if chosen := tuple(name for name in present if name in acting or name in subjects[:1]):
+        return chosen
+    raise CannotJudge("no component that can be real has a part in it")
+
+
+def _actors(
+    model: Model[ControlPlane],
+    moments: Sequence[ReplayStep | CalmResult[ControlPlane]],
+    with_recovery: bool,
+) -> Iterator[str]:
+    """Yield the processes that write anything but a Lease, meet a fault or take the last step."""
+    observed, state = list[object](), None
+    for moment in moments:
+        if isinstance(moment, ReplayStep):
+            observed += moment.transition.observed
+            state = moment.transition.world
+            if getattr(model.rule_of(moment.action), "fault", "") or moment.findings:
+                yield process_of(moment.action) or ""
+        elif with_recovery:
+            state = state or model.start(moment.world.config)
+            for action in moment.actions:
+                done = model.step(state, action)
+                state, observed = done.world, [*observed, *done.observed]
+    yield from (e.by for e in observed if isinstance(e, ApiEvent) and e.kind != "Lease")

@@ -1,0 +1,115 @@
+"""Confluence reduction for links: abstracts from when a message with no effect is delivered.
+
+A late vote or a duplicate acknowledgement is *ignored*: the receiver does not change, sends nothing
+and emits no observation. The message cannot simply be removed, because it occupies a bounded link
+until it is delivered and may matter to a later state of the receiver. A link is therefore
+represented by a *backlog*: the set of all queues that it can hold, before and after ignored
+messages are delivered. Whether a message is ignored is looked up for every state in the receiver's
+bundle. Without confluence, a backlog has exactly one queue.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+from wavetank.model.raft.group.links import Deliver
+from wavetank.search.explore.fingerprints import MemoTable
+from wavetank.search.explore.raft.encoding import FIELD_MASK, SHARED_OFFSET, mask_of
+from wavetank.search.explore.raft.member_transitions import LinkView, Move, MoveTable
+from wavetank.search.explore.raft.recording_network import Link, apply_operations
+
+
+class Backlogs:
+    """Memoized transitions of the links in a search state.
+
+    - ``ignored[link, shown, bundle, rest]``: a delivery's operations on the link if it has no other
+      effect, else None.
+    - ``difference[at, backlog, done, shown]``: the delta that a step adds to a search state for one
+      link. Queues that do not match what the step read are dropped from the backlog.
+    """
+
+    def __init__(self, moves: MoveTable, *, confluence: bool) -> None:
+        self.moves, self.places = moves, moves.places
+        self._confluence = confluence
+        places = self.places
+        self._heads = MemoTable[int, int](
+            lambda queue: places.queue(places.queue.values[queue][:1])
+        )
+        self._after = MemoTable(self._queue_after)
+        self.ignored = MemoTable(self._ignored)
+        self.difference = MemoTable(self._difference)
+        self._closing = [
+            (
+                mask_of((SHARED_OFFSET, at, places.members[link[1]])),
+                MemoTable(partial(self._closed, link)),
+            )
+            for link, at in (places.links.items() if confluence else ())
+        ]
+
+    def arriving(self, link: Link, place: int) -> list[LinkView]:
+        """Return the distinct views that the receiver can have of a link; none if it is empty."""
+        queues = self.places.backlog.values[place >> self.places.links[link] & FIELD_MASK]
+        return sorted({self._shown(link, queue, place) for queue in queues if queue})
+
+    def closed(self, place: int) -> int:
+        """Return the state with each backlog closed under the delivery of ignored messages."""
+        for mask, table in self._closing:
+            place += table[place & mask]
+        return place
+
+    def _shown(self, link: Link, queue: int, place: int) -> LinkView:
+        """Return a view of the head only, unless a rule or an invariant reads further for some
+        state of the receiver.
+        """
+        places = self.places
+        head = LinkView(places.links[link], self._heads[queue], is_whole=False)
+        for value, _ in places.bundle.values[place >> places.members[link[1]] & FIELD_MASK]:
+            if self.moves.arriving[link, head, value, place & FIELD_MASK] is None:
+                return LinkView(head.at, queue, is_whole=True)
+        return head
+
+    def _closed(self, link: Link, place: int) -> int:
+        places, at = self.places, self.places.links[link]
+        backlog, bundle = place >> at & FIELD_MASK, place >> places.members[link[1]] & FIELD_MASK
+        reachable = set(places.backlog.values[backlog])
+        for queue in (pending := [each for each in reachable if each]):
+            done = self.ignored[link, self._shown(link, queue, place), bundle, place & FIELD_MASK]
+            if done is not None and (successor := self._after[at, queue, done]) not in reachable:
+                reachable.add(successor)
+                pending += [successor] if successor else []
+        return places.difference(at, backlog, places.backlog(frozenset(reachable)))
+
+    def _ignored(self, key: tuple[Link, LinkView, int, int]) -> int | None:
+        link, shown, bundle, rest = key
+        if not self._confluence:
+            return None
+        done: set[int | None] = set()
+        for value, _ in self.places.bundle.values[bundle]:
+            moves = self.moves.arriving[link, shown, value, rest] or ()
+            move = next((each for each in moves if type(each.label.action) is Deliver), None)
+            done.add(None if move is None else self._only_done(move, link, value, rest))
+        self.moves.space.checks["confluence"] += len(self.places.bundle.values[bundle])
+        return done.pop() if len(done) == 1 else None
+
+    def _only_done(self, move: Move, link: Link, value: int, rest: int) -> int | None:
+        _, rest_after, links, observed = move.label
+        if (move.value, rest_after) != (value, rest) or observed or move.open or move.is_broken:
+            return None
+        return links[0][1] if [at for at, _ in links] == [self.places.links[link]] else None
+
+    def _difference(self, key: tuple[int, int, int | None, LinkView | None]) -> int:
+        at, backlog, done, shown = key
+        queues = set(self.places.backlog.values[backlog])
+        if shown is not None:
+            queues = {q for q in queues if shown.queue == (q if shown.is_whole else self._heads[q])}
+        if done is not None:
+            queues = {self._after[at, queue, done] for queue in queues}
+        return self.places.difference(at, backlog, self.places.backlog(frozenset(queues)))
+
+    def _queue_after(self, key: tuple[int, int, int]) -> int:
+        at, queue, done = key
+        places = self.places
+        before, capacity = places.queue.values[queue], places.start.network.capacity
+        return places.queue(
+            apply_operations(places.whose[at], before, self.moves.done.values[done], capacity)
+        )

@@ -1,0 +1,303 @@
+"""Random phrases: the short sequences of commands from which scripts are grown.
+
+Each phrase is one way in which controllers go wrong: a change in the middle of a reconcile, a
+failed request, a cache that lags or misses events, an object that is replaced by another of its
+name.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from random import Random
+
+from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.controller_registry import KUBELET
+from wavetank.model.cluster.suspension import SUSPEND_HANDLER
+from wavetank.model.cluster.users import configured
+from wavetank.search.scenarios.combinations import (
+    Covering,
+    action_detail,
+    disturbances,
+    edit_detail,
+)
+from wavetank.search.scenarios.player import Player
+
+EVENT_WEIGHTS = {
+    "edit": 8,
+    "apply": 5,
+    "patch_object": 8,
+    "delete_matching": 3,
+    "scale": 3,
+    "roll_out": 3,
+    "roll_back": 1,
+    "put_load": 4,
+    "delete_object": 1.5,
+    "delete_with": 1.5,
+    "delete_pod": 3,
+    "take_labels": 0.5,
+    "container_crashes": 2,
+    "lose_readiness": 1.5,
+    "add_node": 2,
+    "label_node": 2,
+    "switch_off": 1,
+    "uncordon": 2,
+    "untaint_node": 2,
+    "drain": 0.7,
+    "taint_node": 0.5,
+    "cordon": 0.3,
+    "remove_node": 0.3,
+    "crash_node": 0.5,
+    "cut_node": 0.5,
+    "crash": 1,
+    "crash_server": 0.3,
+    "reconnect": 2,
+    "skew_clock": 1,
+    "stop_leader": 2,
+    "miss_deadline": 2,
+}
+"""How often each user operation or fault is picked, if it is enabled."""
+
+WAITS = ("wait 1", "wait 1", "wait 2", "wait 7", "timer 1", "timer 3", "jump 60", "jump 310")
+
+CONTAINER_LANES = ("become_ready", "stop_container", "finish_container")
+
+REQUEST_TREATMENTS: tuple[str, ...] = (
+    *("refuse_write", "lose_answer", "crash"),
+    *("race", "race", "delay", "slow_answer"),
+)
+"""What may happen to the request that a script stops at. A repeated entry is more likely."""
+
+DISTURBANCES = frozenset(
+    {*EVENT_WEIGHTS, *REQUEST_TREATMENTS, "suspend_handler", "revert", "hold", "break_watch"}
+    - {"race"}
+)
+"""The names of the commands with which phrases disturb a cluster."""
+
+CANDIDATE_EVENTS = 4
+"""Number of random events, of which the one that adds the most combinations happens."""
+
+Phrase = Iterator[str]
+
+
+class PhraseWriter:
+    """Plays random phrases. Each command is chosen in the state that the previous one left."""
+
+    def __init__(
+        self, player: Player, random: Random, tried: Counter[str], covering: Covering | None = None
+    ) -> None:
+        """``tried`` counts the faults injected at each request site; rare sites are preferred.
+
+        With ``covering``, events aim at the combinations that it lacks.
+        """
+        self._player, self._random, self._tried, self._covering = player, random, tried, covering
+
+    def play_phrase(self) -> None:
+        """Play one phrase."""
+        emphasis = self._player.cluster.emphasis
+        phrases: dict[Callable[[], Phrase], float] = {
+            self._change: 8,
+            self._time: 2 * emphasis.get("time", 1),
+            self._edit_and_revert: 2 * bool(self._player.cluster.edits),
+            self._lag: 4,
+            self._missed_events: 1.5,
+            self._slow_containers: 2,
+            self._recreate: 1.5,
+            self._disturbed_request: 5,
+            self._racing_users: emphasis.get("racing_users", 0.3),
+            self._walk: 0.7,
+        }
+        (phrase,) = self._random.choices(list(phrases), list(phrases.values()))
+        self._play(phrase())
+
+    def play_event(self) -> None:
+        """Play one event and the work that it causes. Sometimes, time passes too."""
+        self._play(iter((self._event(), "settle", *self._sometimes_wait(0.15))))
+
+    def disturb_request(self, sites: Counter[str]) -> None:
+        """Stop at one of the requests in ``sites``, and fail it, delay it or race it."""
+        self._play(self._at_one_of(sites))
+
+    def _play(self, phrase: Phrase) -> None:
+        for command in phrase:
+            self._player.play(command)
+            if self._player.run.findings:
+                return
+
+    def _event(self) -> str:
+        """Return a user operation or fault that is enabled."""
+        covering, player = self._covering, self._player
+        if covering is None:
+            return self._random_event()[0]
+
+        def novelty(event: tuple[str, str]) -> float:
+            met = disturbances(player.run.world, event[0].split()[0], event[1])
+            return covering.novelty(player.cluster.recipe, met - player.met)
+
+        return max((self._random_event() for _ in range(CANDIDATE_EVENTS)), key=novelty)[0]
+
+    def _random_event(self) -> tuple[str, str]:
+        """Return a command, and its detail as a disturbance."""
+        player, random = self._player, self._random
+        world, emphasis = player.run.world, player.cluster.emphasis
+        rows = {row.name: row for row in player.run.layer.rules}
+        weights = {n: w * emphasis.get(n, 1) for n, w in EVENT_WEIGHTS.items()}
+        while any(weights.values()):
+            (name,) = random.choices(list(weights), list(weights.values()))
+            del weights[name]
+            if name == "edit" and player.cluster.edits:
+                number = random.choice(list(player.cluster.edits))
+                verb = "revert" if f"edit {number}" in player.script else "edit"
+                return f"{verb} {number}", edit_detail(player.cluster.recipe, number)
+            row = rows.get(name)
+            if row and row.allowed(world) and (actions := list(row.enabled(world))):
+                nth = random.randrange(len(actions))
+                return f"{name} @{nth}", action_detail(world, actions[nth])
+        return "settle", ""
+
+    def _pause(self) -> Phrase:
+        """Yield what happens between two events: usually everything, sometimes part or nothing."""
+        draw = self._random.random()
+        if draw < 0.65:
+            yield "settle"
+        elif draw < 0.85:
+            yield f"work {self._random.choice((3, 6, 10, 16, 24, 40))}"
+
+    def _sometimes_wait(self, probability: float) -> Phrase:
+        if self._random.random() < probability * self._player.cluster.emphasis.get("time", 1):
+            yield self._random.choice(WAITS)
+
+    def _change(self) -> Phrase:
+        yield self._event()
+        yield from self._pause()
+
+    def _time(self) -> Phrase:
+        yield self._random.choice(WAITS)
+
+    def _edit_and_revert(self) -> Phrase:
+        number = self._random.choice(list(self._player.cluster.edits))
+        yield f"edit {number}"
+        yield from self._pause()
+        yield from self._sometimes_wait(0.2)
+        if self._random.random() < 0.4:
+            yield from self._change()
+        yield f"revert {number}"
+        yield "settle"
+
+    def _informer(self) -> str:
+        streams = [s for s in self._player.run.world.streams if not s.startswith(KUBECTL)]
+        is_central = [not s.startswith(KUBELET) and "garbage" not in s for s in streams]
+        weights = [
+            (3 if central else 1) * (2 if "/Pod" in stream else 1)
+            for stream, central in zip(streams, is_central, strict=True)
+        ]
+        return self._random.choices(streams, weights)[0]
+
+    def _while_held(self, lane: str) -> Phrase:
+        yield f"hold {lane}"
+        for _ in range(self._random.choice((1, 1, 2, 3))):
+            yield self._event()
+            yield "settle"
+        yield from self._sometimes_wait(0.25)
+
+    def _lag(self) -> Phrase:
+        """An informer, a whole process or an API server falls behind."""
+        informer, servers = self._informer(), list(self._player.run.world.servers)
+        lanes = [informer, informer, informer, informer.partition("/")[0], *servers[1:] * 3]
+        lane = self._random.choice(lanes)
+        yield from self._while_held(lane)
+        yield f"release {lane}"
+        yield "settle"
+
+    def _missed_events(self) -> Phrase:
+        """A watch breaks, or a process restarts, and sees only the result of some changes."""
+        informer = self._informer()
+        process = informer.partition("/")[0]
+        breaks = self._random.random() < 0.7
+        yield f"break_watch {informer}" if breaks else f"crash {process}"
+        yield from self._while_held(informer if breaks else process)
+        if breaks and self._random.random() < 0.5:
+            yield "compact"
+        yield "release"
+        yield "settle"
+
+    def _slow_containers(self) -> Phrase:
+        """Containers are slow to start, stop or finish, so that pods stay in transient states."""
+        lane = self._random.choice(CONTAINER_LANES)
+        if lane in self._player.holds:
+            yield f"release {lane}"
+            yield "settle"
+        else:
+            yield from self._while_held(lane)
+
+    def _recreate(self) -> Phrase:
+        """An object is deleted and created again, while a cache may still hold the old one."""
+        random = self._random
+        names = list(configured(self._player.cluster.config))
+        if not names:
+            return
+        name = random.choice(names)
+        lane = self._informer() if random.random() < 0.5 else ""
+        if lane:
+            yield f"hold {lane}"
+        policy, first = random.choice(("", "", "Orphan", "Foreground")), name.partition("#")[0]
+        yield f"delete_with {first} {policy}" if policy else f"delete_object {first}"
+        yield from self._pause()
+        yield f"apply {name}"
+        yield "settle"
+        if lane:
+            if random.random() < 0.3:
+                yield f"break_watch {lane}"
+            yield f"release {lane}"
+            yield "settle"
+
+    def _disturbed_request(self) -> Phrase:
+        """An event happens, and one of the requests that it causes is disturbed."""
+        yield self._event()
+        preview = self._player.fork()
+        preview.play("settle")
+        if preview.sites and not preview.run.findings:
+            yield from self._at_one_of(preview.sites)
+        yield "settle"
+
+    def _at_one_of(self, sites: Counter[str]) -> Phrase:
+        random = self._random
+        treatments = REQUEST_TREATMENTS
+        if self._player.cluster.config.faults.get(SUSPEND_HANDLER):
+            treatments += ("suspend_handler",)
+        pairs = [(site, each) for site in sites for each in treatments]
+        weights = [1 / (1 + self._tried[f"{site}:{each}"]) ** 2 for site, each in pairs]
+        ((site, treatment),) = random.choices(pairs, weights)
+        self._tried[f"{site}:{treatment}"] += 1
+        yield f"at {site} {random.randint(1, sites[site])}"
+        if treatment == "race":
+            yield self._event()
+        elif treatment == "crash":
+            yield from ("send", "crash")
+        elif treatment in ("refuse_write", "lose_answer"):
+            yield treatment
+            if random.random() < 0.3:
+                yield from self._change()
+        else:
+            yield treatment
+            yield "settle"
+            if random.random() < 0.8:
+                yield from self._change()
+            yield from self._sometimes_wait(0.2)
+            yield "release"
+
+    def _racing_users(self) -> Phrase:
+        """A user's request stops inside the API server, while another event overtakes it."""
+        yield f"hold {KUBECTL}"
+        yield self._event()
+        yield f"{self._random.choice(('suspend_handler', 'send'))} {KUBECTL}"
+        yield self._event()
+        for _ in range(self._random.choice((0, 1, 2, 3))):
+            yield f"send {KUBECTL} @1"
+        yield from self._pause()
+        yield from self._sometimes_wait(0.2)
+        yield f"release {KUBECTL}"
+        yield "settle"
+
+    def _walk(self) -> Phrase:
+        yield f"walk {self._random.getrandbits(12)} {self._random.choice((10, 30, 60))}"

@@ -1,0 +1,73 @@
+"""Two-step branches: an event of a script, together with a step that makes it harder to handle.
+
+- ``restart``: a component that reacts to the event has just restarted, and lost its memory.
+- ``downtime``: that component is down during the event, and sees only its result.
+- ``obstacle``: the event unblocks a pod only in part, because the nodes are cordoned or tainted.
+- ``stagger``: containers become ready, stop or finish at different times instead of together.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from wavetank.model.cluster.controller_registry import KUBELET
+from wavetank.search.scenarios.command_sequences import CONTAINER_LANES
+from wavetank.search.scenarios.phases import phases_in
+from wavetank.search.scenarios.player import Player
+
+STAGGER_SECONDS = 3
+"""Shorter than the usual waiting periods, so that those of two pods overlap."""
+
+_OBSTACLES = {"cordon": "uncordon", "taint_node": "untaint_node"}
+
+
+class TwoStep(NamedTuple):
+    """The ``commands`` that follow the first ``at`` of a script, and the ``pattern`` above."""
+
+    pattern: str
+    at: int
+    commands: tuple[str, ...]
+
+
+def two_step_branches(players: Sequence[Player]) -> Iterator[TwoStep]:
+    """Yield the branches of a script, given its player before each command and after the last."""
+    script, at = players[-1].script, 0
+    for end, command in enumerate(script, 1):
+        if command.startswith(("settle", "wait", "jump", "timer")):
+            before, after, event = players[at], players[end], script[at:end]
+            if not any(each.startswith(("at ", "walk", "crash")) for each in event):
+                for make in _restarts, _obstacles, _staggers:
+                    yield from (TwoStep(name, at, e) for name, e in make(before, after, event))
+            at = end
+
+
+_Branches = Iterator[tuple[str, tuple[str, ...]]]
+
+
+def _restarts(before: Player, after: Player, event: tuple[str, ...]) -> _Branches:
+    actors = {site.partition(":")[0] for site in after.sites} if before.script else set()
+    for name in before.run.world.names:
+        if ("kubelet" if name.startswith(KUBELET) else name) in actors:
+            yield "restart", (f"crash {name}", "settle", *event)
+            yield "downtime", (f"crash {name}", f"hold {name}", *event)
+
+
+def _obstacles(before: Player, after: Player, event: tuple[str, ...]) -> _Branches:
+    plane = before.run.world
+    is_blocked = any(each.startswith(("unschedulable", "gated")) for each in phases_in(plane))
+    if is_blocked and any(":Bind:" in site for site in after.sites):
+        nodes = after.run.world.machines
+        for place, lift in _OBSTACLES.items():
+            placed, lifted = ([f"{verb} {node}" for node in nodes] for verb in (place, lift))
+            yield "obstacle", (*event[:-1], *placed, event[-1], *lifted)
+
+
+def _staggers(before: Player, after: Player, event: tuple[str, ...]) -> _Branches:
+    counts = Counter(each.kind() for each in after.run.actions[len(before.run.actions) :])
+    for lane in CONTAINER_LANES:
+        if counts[lane] > 1 and lane not in before.holds:
+            for first in 0, 1:
+                one = f"{lane} @{first}", "settle", f"jump {STAGGER_SECONDS}"
+                yield "stagger", (f"hold {lane}", *event, *one, "release", "settle", "timer 2")

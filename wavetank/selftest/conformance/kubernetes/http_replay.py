@@ -1,0 +1,98 @@
+"""Replays recorded requests over HTTP, on the API server of ``wavetank serve``."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.client import HTTPConnection, HTTPResponse
+from typing import Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.model.api.json_mapping import freeze
+from wavetank.model.apiserver.http import HttpRequest, HttpResponse
+from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.cluster.cluster import CLIENTS
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.programs.serve.cluster import Cluster, serving, with_namespaces
+from wavetank.selftest.conformance.kubernetes.standalone_server import EVENTS_KEPT
+
+TIMEOUT_SECONDS = 60
+
+
+class ServedApiServer:
+    """A client of a served cluster, with one connection for requests and one for each watch."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._connection = self._connect()
+
+    def _connect(self) -> HTTPConnection:
+        return HTTPConnection(self._cluster.url.removeprefix("http://"), timeout=TIMEOUT_SECONDS)
+
+    @property
+    def revision(self) -> int:
+        """The revision of the latest write, from a list response."""
+        response = self.answer(HttpRequest(path="/api/v1/namespaces", query="limit=1"))
+        return int(response.body["metadata"]["resourceVersion"])
+
+    def answer(self, request: HttpRequest) -> HttpResponse:
+        """Send a request and return the response."""
+        response = _send(self._connection, request, request.query)
+        headers = FrozenMap({"Warning": response.getheader("Warning", "")})
+        return HttpResponse(response.status, freeze(json.loads(response.read())), headers)
+
+    def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
+        """Return the events that a new watch receives immediately, and end the watch."""
+        connection = self._connect()
+        try:
+            response = _send(connection, request, f"{request.query}&watch=true")
+            if response.status != 200:
+                return HttpResponse(response.status, freeze(json.loads(response.read())))
+            self._cluster.end_watches()
+            lines = response.read().splitlines()
+        finally:
+            connection.close()
+        return tuple(_decode_event(json.loads(line)) for line in lines)
+
+    def forget(self) -> None:
+        """Raise ``BadInput``, because a client cannot compact etcd."""
+        raise BadInput(
+            "a recording with etcd compactions cannot be replayed over HTTP; remove --http"
+        )
+
+    def close(self) -> None:
+        """Close the connection."""
+        self._connection.close()
+
+
+def _send(connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPResponse:
+    headers = {"Content-Type": request.content_type, "Accept": request.accept}
+    headers["User-Agent"] = "unknown"  # a real server's name for a client without one
+    target = f"{request.path}?{query}" if query else request.path
+    connection.request(request.method, target, request.body.encode(), headers)
+    return connection.getresponse()
+
+
+def _decode_event(data: dict[str, Any]) -> WatchEvent:
+    return WatchEvent(data["type"], freeze(data["object"]))
+
+
+@contextmanager
+def serve_api_server(release: Release = CURRENT) -> Iterator[ServedApiServer]:
+    """Serve an API server over HTTP, in a cluster without nodes or controllers."""
+    alone = KubeConfig(
+        objects=(),
+        nodes=(),
+        controllers=(CLIENTS,),
+        watch_window=EVENTS_KEPT,
+        release=release.name,
+    )
+    with serving(config=with_namespaces(alone), time="manual", as_is=True) as cluster:
+        server = ServedApiServer(cluster)
+        try:
+            yield server
+        finally:
+            server.close()
